@@ -1,5 +1,5 @@
 // Makes assets/land.js, the outlines of the countries on the dashboard's map,
-// from Natural Earth's countries at 1:110,000,000 (public domain), in the edition of
+// from Natural Earth's countries at 1:110,000,000 (public domain), in the version of
 // the npm package world-atlas:
 //
 //	node land.mjs assets/land.js

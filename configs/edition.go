@@ -47,7 +47,6 @@ const (
 )
 
 // defaultsOf returns the defaults of an edition. Those of a released edition must never change.
-// A new one also needs a line in editionchanges.go, from which the table in the manual is generated.
 func defaultsOf(edition int) *defaults {
 	if edition < 2 {
 		return &defaults{

@@ -248,18 +248,3 @@ func TestLocationsAloneAreAService(t *testing.T) {
 		t.Error("the gateway profile was not generated")
 	}
 }
-
-func TestPreviewEdition(t *testing.T) {
-	for body, want := range map[string]string{
-		fmt.Sprintf(checkedProfile, "", ""):                  "up to 130 s to detect instead of 16 s",
-		"apis: [{name: a, serviceUrl: 'http://10.0.0.2'}]":   "Host header",
-		"geo: {learn: off}":                                  "safety.maxTeamTTL is unlimited instead of 120",
-		"geo: {learn: off}\nsafety: {maxTeamTTL: 5}":         "",
-		"edition: 2\n" + fmt.Sprintf(checkedProfile, "", ""): "",
-	} {
-		p, err := editionBundle(t, editionHead+body).PreviewEdition()
-		if err != nil || !strings.Contains(p.Worst, want) || (len(p.Changes) == 0) != (want == "") {
-			t.Errorf("%s: got %+v, %v, want %q", body, p, err, want)
-		}
-	}
-}

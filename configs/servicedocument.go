@@ -6,7 +6,7 @@ import "meridian/configs/yamldoc"
 // same on every node.
 type ServiceDocument struct {
 	// Edition of the defaults. Use 2 in new files. The defaults in this reference are those of
-	// edition 2, and `meridian check --edition-changes` lists what it would change. Default: 1.
+	// edition 2. Default: 1.
 	Edition int `json:"edition,omitempty" rule:"min=1,max=2"`
 	// Name of the service. It must be a DNS label. The gateway profile, which sends clients
 	// to the gateways, has the same name.

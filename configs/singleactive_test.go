@@ -3,7 +3,6 @@ package configs_test
 import (
 	"bytes"
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -130,12 +129,10 @@ func TestManualFailback(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			preview, _ := b.PreviewEdition()
-			listed := slices.Contains(preview.Changes, configs.EditionChange{"failback of profile shop", "auto", "manual"})
-			got := [...]bool{s.ManualFailback["shop"], strings.Contains(s.Warnings.Error(), "failback"), listed}
+			got := [...]bool{s.ManualFailback["shop"], strings.Contains(s.Warnings.Error(), "failback")}
 			outdated := tt.mode == "" && edition == 1
-			if want := [...]bool{tt.mode != "auto" && !outdated, outdated, outdated}; got != want {
-				t.Errorf("%s\nmanual, warning, preview: got %v, want %v", text, got, want)
+			if want := [...]bool{tt.mode != "auto" && !outdated, outdated}; got != want {
+				t.Errorf("%s\nmanual, warning: got %v, want %v", text, got, want)
 			}
 		}
 	}

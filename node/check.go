@@ -26,7 +26,6 @@ type CheckReport struct {
 	Delegation []string         // records to add to the parent zones; empty if there is no service document
 	Service    *configs.Service // nil if there is no service document
 
-	Bundle      *configs.Bundle // the source of Service
 	ServiceFile string
 	ClusterNode string // the node's name, if the file is a node file with a cluster section
 }
@@ -107,7 +106,7 @@ func CheckService(path string, c *nodefile.Node) (CheckReport, error) {
 	out := CheckReport{Warnings: slices.Concat(g.Service.Warnings, apiproxy.CheckBackendAddresses(path, g.Service, c), apiproxy.CheckDependencies(g.Service, c), edge.CheckListeners(path, g.Service, c)), Summary: summary(g)}
 	out.Warnings = append(out.Warnings, checkPrimary(path, g.Service, c)...)
 	out.Warnings = append(out.Warnings, edge.CheckCertificates(path, g.Service, c)...)
-	out.Bundle, out.ServiceFile = b, path
+	out.ServiceFile = path
 	out.Service, out.Notes = g.Service, g.Service.Notes
 	for _, zone := range g.Service.Zones {
 		out.Delegation = append(out.Delegation, snapshot.DelegationLines(zone)...)

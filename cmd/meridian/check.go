@@ -4,29 +4,22 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"meridian/admin/api"
-	"meridian/cmd/meridian/output"
-	"meridian/configs"
-	"meridian/configs/nodefile"
 	"meridian/configs/yamldoc"
 	"meridian/node"
 )
 
 func newCheck(a *globalFlags) *cobra.Command {
-	var listChanges bool
-	cmd := &cobra.Command{
+	return &cobra.Command{
 		Use:  "check FILE...",
 		Args: cobra.MinimumNArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error { return checkFiles(cmd, a, args, listChanges) },
+		RunE: func(cmd *cobra.Command, args []string) error { return checkFiles(cmd, a, args) },
 	}
-	cmd.Flags().BoolVar(&listChanges, "edition-changes", false, "list the settings that the latest edition would change")
-	return cmd
 }
 
 // checkResult is the result of checking one file.
@@ -37,12 +30,10 @@ type checkResult struct {
 	Problems []api.PlanProblem `json:"problems"`
 	Notes    []api.PlanProblem `json:"notes,omitempty"`
 
-	EditionChanges []configs.EditionChange `json:"editionChanges,omitempty"`
-
 	clusterNode, primaryNode, serviceFile string // for checkPrimaryNode
 }
 
-func checkFiles(cmd *cobra.Command, a *globalFlags, files []string, listChanges bool) error {
+func checkFiles(cmd *cobra.Command, a *globalFlags, files []string) error {
 	if err := a.validate(); err != nil {
 		return err
 	}
@@ -52,14 +43,8 @@ func checkFiles(cmd *cobra.Command, a *globalFlags, files []string, listChanges 
 		if err != nil {
 			return err
 		}
-		if !listChanges {
-			one.EditionChanges = nil
-		}
 		if one.OK && !a.structuredOutput() {
 			fmt.Fprintf(cmd.OutOrStdout(), "%s: ok, %s\n", file, one.Summary)
-			if listChanges {
-				writeEditionChanges(cmd.OutOrStdout(), one.EditionChanges)
-			}
 		}
 		all, ok = append(all, one), ok && one.OK
 	}
@@ -117,11 +102,6 @@ func checkFile(w io.Writer, file string) (checkResult, error) {
 	if r.Service != nil {
 		out.primaryNode, out.serviceFile = r.Service.PrimaryNode, r.ServiceFile
 	}
-	if out.OK {
-		var notes yamldoc.Problems
-		notes, out.EditionChanges = previewEdition(file, r)
-		r.Notes = append(r.Notes, notes...)
-	}
 	out.Notes = listProblems(r.Notes)
 	for _, n := range r.Notes {
 		fmt.Fprintf(w, "%s:%d:%d: note: %s: %s\n", n.File, n.Line, n.Column, n.Path, n.Message)
@@ -146,38 +126,4 @@ func listProblems(all yamldoc.Problems) []api.PlanProblem {
 		out = append(out, api.PlanProblem{File: p.File, Line: p.Line, Column: p.Column, Path: p.Path, Message: p.Message, Warning: p.Warning})
 	}
 	return out
-}
-
-// previewEdition returns what the latest edition would change in a checked file and in its service document,
-// and a note for each of the two that would change.
-func previewEdition(file string, r node.CheckReport) (notes yamldoc.Problems, changes []configs.EditionChange) {
-	add := func(file string, p configs.EditionPreview, err error) {
-		message := fmt.Sprintf("this file has older defaults, so %s. To see what edition: %d would change, "+
-			"run meridian check --edition-changes %s", p.Worst, configs.LatestEdition, output.ShellWord(file))
-		if err != nil {
-			message = fmt.Sprintf("this file would be invalid with edition: %d: %v", configs.LatestEdition, err)
-		}
-		if err != nil || len(p.Changes) > 0 {
-			notes = append(notes, yamldoc.Problem{File: file, Line: 1, Column: 1, Path: "edition", Message: message})
-		}
-		changes = append(changes, p.Changes...)
-	}
-	if r.ServiceFile != file {
-		p, err := nodefile.PreviewEdition(file, os.LookupEnv)
-		add(file, p, err)
-	}
-	if r.Bundle != nil {
-		p, err := r.Bundle.PreviewEdition()
-		add(r.ServiceFile, p, err)
-	}
-	return notes, changes
-}
-
-func writeEditionChanges(w io.Writer, changes []configs.EditionChange) {
-	if len(changes) == 0 {
-		fmt.Fprintf(w, "edition %d would change nothing\n", configs.LatestEdition)
-		return
-	}
-	header := []any{"SETTING", "NOW", fmt.Sprint("EDITION ", configs.LatestEdition)}
-	output.Table(w, header, changes, func(c *configs.EditionChange) []any { return []any{c.Setting, c.From, c.To} })
 }

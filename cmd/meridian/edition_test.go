@@ -58,17 +58,6 @@ func TestServiceAddFollowsTheDocument(t *testing.T) {
 	}
 }
 
-func TestCheckPreviewsTheEdition(t *testing.T) {
-	longtest.SkipUnderRace(t)
-	t.Chdir(t.TempDir())
-	write(t, ".", "service.yaml", gatewayDocument)
-	code, out, errs := lineOf("check", "service.yaml", "--edition-changes")
-	listed := strings.Contains(strings.Join(strings.Fields(out), " "), "ttl of profile www 30 10")
-	if code != exitOK || strings.Count(errs, "note: edition") != 1 || !listed {
-		t.Errorf("got exit %d\n%s%s\nwant one note and the changed TTL", code, out, errs)
-	}
-}
-
 func TestDualStackDashboard(t *testing.T) {
 	longtest.SkipUnderRace(t)
 	t.Chdir(t.TempDir())

@@ -57,7 +57,7 @@ func TestInitFlags(t *testing.T) {
 			"DNS only with a public dashboard", append(two, "--target", "West US 2=203.0.113.20", "--dashboard", "https"),
 			[]string{"ca.crt", "generated.crt", "generated.key", "gossip.key", "secrets.key", "service.yaml", "westeurope-1.yaml", "westus2-1.yaml"},
 			[]string{
-				`listen: "10.0.0.4:8053"`, "tls: {certificate: generated.crt, key: generated.key}", "edition: 2  # selects the defaults\n\nnode:",
+				`listen: "10.0.0.4:8053"`, "tls: {certificate: generated.crt, key: generated.key}",
 			},
 		},
 		{

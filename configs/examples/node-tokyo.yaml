@@ -1,7 +1,6 @@
 # yaml-language-server: $schema=../schema/node.json
 # A gateway node without a DNS server, in an Internal location. It is behind NAT,
 # so other nodes reach it at 192.0.2.40.
-edition: 2
 node: {name: tokyo-1, location: Tokyo DC, roles: [gateway, probe, admin], dataDir: /var/lib/meridian, secretsKeyFile: secrets.key}
 probe: {references: ["192.0.2.53:53"]}
 gateway:

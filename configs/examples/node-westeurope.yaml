@@ -1,6 +1,5 @@
 # yaml-language-server: $schema=../schema/node.json
 # A node that joins node-westus2.yaml and receives the plan from it.
-edition: 2
 node: {name: westeurope-1, location: West Europe, dataDir: /var/lib/meridian, secretsKeyFile: secrets.key}
 gateway:
   listen: [{address: ":443", tls: true, certificate: tls/contoso.pem, key: tls/contoso.key}]

@@ -1,6 +1,5 @@
 # yaml-language-server: $schema=../schema/node.json
 # The primary node of cluster.yaml. Its service document becomes the plan of the whole cluster.
-edition: 2
 node: {name: westus2-1, location: West US 2, zone: "1", dataDir: /var/lib/meridian, secretsKeyFile: secrets.key}
 dns: {listen: ["0.0.0.0:53", "[::]:53"]}
 gateway:

@@ -1,6 +1,5 @@
 # yaml-language-server: $schema=../schema/node.json
 # A node file configures one machine. Paths are relative to this file.
-edition: 2
 node:
   name: ${MERIDIAN_NODE:-westus2-1}
   location: West US 2

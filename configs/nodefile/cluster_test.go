@@ -207,6 +207,7 @@ func TestAdminBeyondLoopback(t *testing.T) {
 		"loopback with TLS":  {"listen: \"[::1]:1\", " + secure, nodefile.Admin{Listen: "[::1]:1", TLS: &nodefile.KeyPair{Certificate: "conf/a.pem", Key: "conf/a.key"}}},
 		"client certificate": {"listen: \":1\", clientCAs: ca.pem, clientRoles: {a b: viewer, c: admin}, " + secure, nodefile.Admin{Listen: ":1", AuthRequired: true, TLS: &nodefile.KeyPair{Certificate: "conf/a.pem", Key: "conf/a.key"}, ClientCAs: "conf/ca.pem", ClientRoles: map[string]string{"a b": "viewer", "c": "admin"}}},
 	} {
+		tt.want.SocketNames, tt.want.MergedAudit = true, true
 		if diff := cmp.Diff(tt.want, parsedNode(t, "service: s\nadmin: {"+tt.text+"}").Admin); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
 		}

@@ -34,18 +34,14 @@ func Load(name string, env func(string) (string, bool)) (*Node, error) {
 // Parse parses and validates a node file. name is the file's path, which appears in
 // problems and is the base for relative paths. The error is of type Problems.
 func Parse(name string, data []byte, env func(string) (string, bool)) (*Node, error) {
-	return parse(name, data, env, 0)
-}
-
-// parse uses the defaults of the given edition, or those of the file's own if it is 0.
-func parse(name string, data []byte, env func(string) (string, bool), edition int) (*Node, error) {
 	r := yamldoc.Parse(name, data)
 	if r.Root == nil {
 		return nil, r.Sorted()
 	}
 	var doc NodeDocument
 	yamldoc.Decode(r.Root, &doc, r, env)
-	c := &compiler{doc: &doc, r: r, dir: filepath.Dir(name), env: env, defaults: defaultsOf(cmp.Or(edition, doc.Edition))}
+	configs.CheckEdition(r, doc.Edition)
+	c := &compiler{doc: &doc, r: r, dir: filepath.Dir(name), env: env}
 	n := c.node()
 	if problems := r.Sorted(); problems.Fatal() {
 		return nil, problems
@@ -64,8 +60,6 @@ type compiler struct {
 	r   *yamldoc.Report
 	dir string // directory of the node file
 	env func(string) (string, bool)
-
-	defaults *defaults
 }
 
 func (c *compiler) node() *Node {
@@ -200,8 +194,8 @@ func (c *compiler) admin() Admin {
 	out := Admin{
 		Listen: d.Listen, Socket: c.file(d.Socket), MetricsListen: d.MetricsListen,
 		ClientCAs: c.file(d.ClientCAs), ClientRoles: d.ClientRoles, AuthRequired: d.Auth == "required",
-		SocketNames: cmp.Or(d.SocketCaller, c.defaults.socketCaller) == "name",
-		MergedAudit: cmp.Or(d.AuditView, c.defaults.auditView) == "cluster",
+		SocketNames: cmp.Or(d.SocketCaller, "name") == "name",
+		MergedAudit: cmp.Or(d.AuditView, "cluster") == "cluster",
 	}
 	if d.TLS != nil {
 		out.TLS = &KeyPair{Certificate: c.file(d.TLS.Certificate), Key: c.file(d.TLS.Key)}
@@ -319,6 +313,6 @@ func (c *compiler) probe() Probe {
 	}
 	return Probe{
 		References:       c.addresses(d.References, 0, p.Key("references")),
-		RequireReference: d.RequireReference, LimitFastProbes: yamldoc.Or(d.LimitFastProbes, c.defaults.limitFastProbes),
+		RequireReference: d.RequireReference, LimitFastProbes: yamldoc.Or(d.LimitFastProbes, true),
 	}
 }

@@ -4,9 +4,8 @@ import "meridian/configs/yamldoc"
 
 // NodeDocument is a node file, which holds the settings of one machine.
 type NodeDocument struct {
-	// Edition of the defaults. Use 2 in new files. The defaults in this reference are those of
-	// edition 2, and `meridian check --edition-changes` lists what it would change. Default: 1.
-	Edition int `json:"edition,omitempty" rule:"min=1,max=2"`
+	// Has no effect, and can be deleted. Only 2 is accepted.
+	Edition int `json:"edition,omitempty" rule:"hidden"`
 	// Name, location, roles and data directory of this node.
 	Node NodeSection `json:"node" rule:"required"`
 	// Settings of the authoritative DNS server.

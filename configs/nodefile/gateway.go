@@ -17,6 +17,9 @@ import (
 	"meridian/routing"
 )
 
+// defaultLateRequestTimeout is the time for which browsers keep an address.
+const defaultLateRequestTimeout = yamldoc.Duration(time.Minute)
+
 // configured reports whether the section sets any key other than peer and backends.allow.
 func (g *GatewaySection) configured() bool {
 	return len(g.Listen) > 0 || g.advertises() || g.Backend != "" || len(g.Identities)+len(g.Loggers) > 0 || g.Backends.Refresh != 0 || g.Backends.RespectTTL || len(g.TrustedProxies) > 0 ||
@@ -48,7 +51,7 @@ func (c *compiler) gateway(role bool, allowed []netip.Prefix) *Gateway {
 			out.AccessLog = c.file(log.File)
 		}
 	}
-	if late := yamldoc.Or(d.LateRequestTimeout, yamldoc.Duration(c.defaults.lateRequestTimeout)); late != 0 {
+	if late := yamldoc.Or(d.LateRequestTimeout, defaultLateRequestTimeout); late != 0 {
 		out.Limits.LateRequests = c.timeout(late, 0, 4*time.Minute, p.Key("lateRequestTimeout"))
 	}
 	out.Identities, out.Loggers = c.identities(d.Identities, p.Key("identities")), c.loggers(d.Loggers, p.Key("loggers"))

@@ -110,6 +110,6 @@ func (c *compiler) history() History {
 	return History{
 		Retention:  c.r.DurationOr(d.Retention, 30*day, time.Hour, 366*day, p),
 		MaxBytes:   int64(cmp.Or(d.MaxSizeMiB, 180)) << 20,
-		AuditBytes: int64(cmp.Or(c.doc.Admin.AuditCopiesMiB, c.defaults.auditCopiesMiB)) << 20,
+		AuditBytes: int64(cmp.Or(c.doc.Admin.AuditCopiesMiB, 128)) << 20,
 	}
 }

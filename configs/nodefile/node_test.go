@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net/netip"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -34,10 +32,11 @@ func TestNodeDefaults(t *testing.T) {
 			TCP:       dnsconfig.Limits{Connections: 1000, PerSource: 64, Queries: 10000, IdleTimeout: 10 * time.Second},
 			RateLimit: dnsconfig.RateLimit{Answers: 1000},
 		},
-		Admin:      nodefile.Admin{Listen: "127.0.0.1:8053"},
+		Admin:      nodefile.Admin{Listen: "127.0.0.1:8053", SocketNames: true, MergedAudit: true},
+		Probe:      nodefile.Probe{LimitFastProbes: true},
 		Log:        nodefile.Log{Level: slog.LevelInfo, Format: "text"},
 		PlanSource: "file", Service: "/etc/meridian/service.yaml",
-		History: nodefile.History{Retention: 720 * time.Hour, MaxBytes: 180 << 20},
+		History: nodefile.History{Retention: 720 * time.Hour, MaxBytes: 180 << 20, AuditBytes: 128 << 20},
 		Warnings: yamldoc.Problems{{
 			File: "/etc/meridian/node.yaml", Line: 1, Column: 1, Path: "probe.references", Warning: true, Source: first,
 			Message: "is not set, so this node will report every target as unhealthy if it loses its own network connection; " +
@@ -86,10 +85,10 @@ service: ../service.yaml
 		Resolver: nodefile.Resolver{Servers: []netip.AddrPort{
 			netip.MustParseAddrPort("192.0.2.1:53"), netip.MustParseAddrPort("[2001:db8::1]:53"), netip.MustParseAddrPort("192.0.2.2:5300"),
 		}},
-		Admin: nodefile.Admin{Listen: "[::1]:9000", Socket: "conf/run/admin.sock"},
+		Admin: nodefile.Admin{Listen: "[::1]:9000", Socket: "conf/run/admin.sock", SocketNames: true, MergedAudit: true},
 		Geo:   nodefile.Geo{BuiltIn: "countries", Databases: []string{"/srv/a.mmdb", "conf/b.mmdb"}},
 		Log:   nodefile.Log{Level: slog.LevelDebug, Format: "json"}, PlanSource: "file", Service: "service.yaml",
-		History: nodefile.History{Retention: 720 * time.Hour, MaxBytes: 180 << 20},
+		History: nodefile.History{Retention: 720 * time.Hour, MaxBytes: 180 << 20, AuditBytes: 128 << 20},
 	}
 	if diff := cmp.Diff(want, got, cmp.Comparer(func(a, b netip.AddrPort) bool { return a == b })); diff != "" {
 		t.Errorf("node (-want +got):\n%s", diff)
@@ -162,17 +161,20 @@ func TestQueryLog(t *testing.T) {
 	}
 }
 
-func TestPreviewNodeEdition(t *testing.T) {
-	const head = "node: {name: a, location: eastus}\nservice: s.yaml\ngateway:\n  listen: [{address: '192.0.2.1:80'}]\n"
-	for rest, want := range map[string]int{
-		"": 5, "edition: 2": 0, "  lateRequestTimeout: 0s\nprobe: {limitFastProbes: false}\nadmin: {socketCaller: uid}": 2,
+func TestEditionKey(t *testing.T) {
+	const rest = "\nnode: {name: a, location: eastus}\nservice: s.yaml\n"
+	if _, err := nodefile.Parse("node.yaml", []byte("edition: 2"+rest), noEnv); err != nil {
+		t.Error(err)
+	}
+	for line, want := range map[string]string{
+		"edition: 1": "node.yaml:1:10: edition: 1 is not supported: remove this key; see CHANGELOG.md",
+		"edition: 0": "edition: 0 is not supported",
+		"edition: 3": "edition: 3 is not supported",
+		"colour: 1":  "supported keys are node, dns,",
 	} {
-		file := filepath.Join(t.TempDir(), "node.yaml")
-		if err := os.WriteFile(file, []byte(head+rest), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		if p, err := nodefile.PreviewEdition(file, os.LookupEnv); err != nil || len(p.Changes) != want {
-			t.Errorf("%q: got %+v, %v, want %d changes", rest, p, err, want)
+		_, err := nodefile.Parse("node.yaml", []byte(line+rest), noEnv)
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", line, err, want)
 		}
 	}
 }

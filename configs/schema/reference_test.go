@@ -95,6 +95,9 @@ func (m *referenceMaker) String() string {
 			if f.Type == reflect.TypeFor[yamldoc.Ignored]() {
 				continue // the page says so once
 			}
+			if f.Rule.Hidden {
+				continue
+			}
 			meaning, standard, _ := strings.Cut(m.comments[f.Source], "Default: ")
 			standard = cell(strings.TrimSuffix(standard, "."))
 			if f.Rule.Required {

@@ -272,6 +272,10 @@ func (d *decoder) enum(text string, v reflect.Value, rule *Rule, p *Path) {
 
 // unknownKey reports a key that the document type does not have.
 func (d *decoder) unknownKey(k key, s *Spec, p *Path) {
+	if slices.Contains(s.removed, k.name) {
+		d.r.failAt(k.pos, p.Key(k.name), "this key was removed and can be deleted; see CHANGELOG.md for what changes")
+		return
+	}
 	if slices.Contains(s.later, k.name) {
 		d.r.failAt(k.pos, p.Key(k.name), "this key is not supported in this version; supported keys are %s", strings.Join(s.names(), ", "))
 		return

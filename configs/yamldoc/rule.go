@@ -14,7 +14,7 @@ import (
 // Rule holds the constraints in a field's rule tag. Both the decoder and the JSON
 // Schema generator use them.
 //
-//	rule:"required,min=1,max=1000,items=8,length=255,enum=HTTP|HTTPS,later=QUIC,env,free,blank"
+//	rule:"required,min=1,max=1000,items=8,length=255,enum=HTTP|HTTPS,later=QUIC,env,free,blank,hidden"
 type Rule struct {
 	Required bool
 	Min, Max float64  // range of a number; -Inf and +Inf if unbounded
@@ -25,6 +25,7 @@ type Rule struct {
 	Env      bool     // ${ENV} is expanded
 	Free     bool     // ${ has no special meaning
 	Blank    bool     // may be empty
+	Hidden   bool     // accepted, but not listed in the reference or in errors
 }
 
 // Defaults of a rule.
@@ -76,6 +77,8 @@ func (r *Rule) set(word, arg string) {
 		r.Free = true
 	case "blank":
 		r.Blank = true
+	case "hidden":
+		r.Hidden = true
 	default:
 		panic("unknown word in rule tag: " + word)
 	}
@@ -137,18 +140,20 @@ type Field struct {
 
 // Spec describes the keys of a document type, according to its tags.
 type Spec struct {
-	Fields []Field
-	later  []string // keys that are recognized but not supported yet
+	Fields  []Field
+	later   []string // keys that are recognized but not supported yet
+	removed []string // keys that earlier releases had
 }
 
 // SpecOf reads the tags of a document type. The later tag of a blank (_) field lists
-// the keys that are not supported yet.
+// the keys that are not supported yet, and its removed tag those that no longer exist.
 func SpecOf(t reflect.Type) *Spec {
 	s := &Spec{}
 	for i := range t.NumField() {
 		f := t.Field(i)
 		if f.Name == "_" {
 			s.later = strings.Split(f.Tag.Get("later"), ",")
+			s.removed = strings.Split(f.Tag.Get("removed"), ",")
 			continue
 		}
 		if f.Anonymous {
@@ -179,9 +184,11 @@ func (s *Spec) Field(name string) *Field {
 
 // names lists the keys in the order of the type.
 func (s *Spec) names() []string {
-	out := make([]string, len(s.Fields))
-	for i, f := range s.Fields {
-		out[i] = f.Name
+	var out []string
+	for _, f := range s.Fields {
+		if !f.Rule.Hidden {
+			out = append(out, f.Name)
+		}
 	}
 	return out
 }

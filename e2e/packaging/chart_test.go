@@ -120,8 +120,8 @@ func TestChartVariants(t *testing.T) {
 			{gateway + "template spec terminationGracePeriodSeconds", "195"},
 			{core + "template spec terminationGracePeriodSeconds", "135"},
 		},
-		"--set=gateway.lateRequestTimeout=60": {
-			{gateway + "template spec terminationGracePeriodSeconds", "195"},
+		"--set=gateway.lateRequestTimeout=20": {
+			{gateway + "template spec terminationGracePeriodSeconds", "155"},
 			{core + "template spec terminationGracePeriodSeconds", "135"},
 		},
 		fullValues: {
@@ -187,6 +187,7 @@ func TestChartRefusesBadValues(t *testing.T) {
 		{"image.repository=", "image.repository is required"},
 		{"image.tag=", "image.tag or image.digest"},
 		{"gateway.replica=3", "replica"},
+		{"edition=1", "edition: 1 is not supported: remove this key"},
 		{"dns.port=70000", "port"},
 		{"cluster.loadBalancer=192.0.2.1", "loadBalancer"},
 		{"fullnameOverride=" + strings.Repeat("a", 31), "at most 30 characters"},

@@ -184,13 +184,11 @@ func (x *Addition) addNodeFile(d addedNodeData, model *modelNode) error {
 	if err != nil {
 		return err
 	}
-	added, err := nodefile.Parse(filepath.Join(x.dir, name), text, os.LookupEnv)
-	if err != nil {
+	if _, err := nodefile.Parse(filepath.Join(x.dir, name), text, os.LookupEnv); err != nil {
 		return err
 	}
 	x.files = append(x.files, generatedFile{name: name, data: text})
-	implied := func(key string) bool { return model.Agrees(added, key) }
-	if keys := slices.DeleteFunc(missingKeys(model.text, text), implied); len(keys) > 0 {
+	if keys := missingKeys(model.text, text); len(keys) > 0 {
 		x.Step("Copy these settings from %s to %s if the new node needs them: %s", model.file, d.Path(name), strings.Join(keys, ", "))
 	}
 	if d.Local {

@@ -1,10 +1,6 @@
 # Install one release in each region. `meridian init --kubernetes` writes the values
 # for all of them, and docs/start/kubernetes.md explains the setup.
 
-# Edition of the node files, which selects their defaults. Use 2 in new installations.
-# See docs/reference/editions.md.
-edition: 1
-
 # Required. ID or ASCII name of this region's location in the service document.
 # A node is named after its location and its pod, as in westus2-meridian-core-0.
 location: ""
@@ -114,8 +110,7 @@ gateway:
   # them from the status of their Service.
   advertise: []
   # Seconds for which a stopping gateway may relay requests after the TTL has passed, at
-  # most 240. It is added to the pods' grace period. 0 selects the default, which is 60
-  # in edition 2, and none in edition 1.
+  # most 240. It is added to the pods' grace period. 0 selects the default, which is 60.
   lateRequestTimeout: 0
   httpPort: 80
   tls:

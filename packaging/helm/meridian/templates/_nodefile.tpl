@@ -6,8 +6,8 @@
 {{- end }}
 
 {{- define "meridian.nodeFile.common" -}}
-{{- if gt (int .Values.edition) 1 }}
-edition: {{ .Values.edition }}
+{{- if and (hasKey .Values "edition") (ne (int .Values.edition) 2) }}
+{{- fail (printf "edition: %v is not supported: remove this key; see CHANGELOG.md for the defaults that change" .Values.edition) }}
 {{- end }}
 node:
   name: {{ include "meridian.locationID" . }}-${POD_NAME}

@@ -19,7 +19,7 @@ spec:
   automountServiceAccountToken: {{ or $isGateway (and $v.gateway.enabled (eq $v.gateway.scaledBy "meridian")) }}
   enableServiceLinks: false
   {{- /* A node drains for at most five minutes. Then it completes requests and forwarded relays. */}}
-  {{- $late := ternary 60 0 (and $isGateway (gt (int $v.edition) 1)) }}
+  {{- $late := ternary 60 0 $isGateway }}
   {{- $drain := add $v.plan.maxTTL ($own.lateRequestTimeout | default $late) }}
   terminationGracePeriodSeconds: {{ add $v.loadBalancerDelay (min $drain 300) 60 }}
   securityContext: {{- toYaml $v.podSecurityContext | nindent 4 }}
