@@ -432,11 +432,6 @@ func (c *Client) RemoveLocation(ctx context.Context, id string, now bool, t api.
 	return c.remove(ctx, "/v1/locations/"+url.PathEscape(id), query, t)
 }
 
-// ScaleLocation sets the number of nodes that the plan expects in a location.
-func (c *Client) ScaleLocation(ctx context.Context, id string, capacity int, t api.ChangeOptions) (api.Change, error) {
-	return c.change(ctx, http.MethodPut, "/v1/locations/"+url.PathEscape(id)+"/sku", api.Sku{Capacity: capacity, Reason: t.Reason}, t)
-}
-
 // Location returns one location, given by ID or name.
 func (c *Client) Location(ctx context.Context, id string) (api.Location, error) {
 	return get[api.Location](ctx, c, "/v1/locations/"+url.PathEscape(id), nil)

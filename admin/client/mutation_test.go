@@ -73,7 +73,6 @@ func TestMutations(t *testing.T) {
 			return first(c.AddLocation(ctx, api.LocationOrder{Name: "Brazil South", Capacity: 2}, terms()))
 		}, `POST /v1/locations {"name":"Brazil South","capacity":2,"reason":"why"}`},
 		{func() error { return first(c.RemoveLocation(ctx, "westus2", true, terms())) }, `DELETE /v1/locations/westus2  bypass=degraded&now=true&reason=why`},
-		{func() error { return first(c.ScaleLocation(ctx, "westus2", 3, terms())) }, `PUT /v1/locations/westus2/sku {"capacity":3,"reason":"why"}`},
 		{func() error { return first(c.ForgetNode(ctx, "n1", terms())) }, `DELETE /v1/nodes/n1  bypass=degraded&reason=why`},
 		{func() error { return first(c.Promote(ctx, "n1", terms())) }, `POST /v1/management/promote {"node":"n1","reason":"why","bypass":["degraded"]}`},
 		{func() error { return first(c.ChangeKeys(ctx, api.KeyOrder{Do: "rotate"}, terms())) }, `POST /v1/cluster/keys {"do":"rotate","reason":"why"}`},

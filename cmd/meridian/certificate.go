@@ -19,6 +19,7 @@ func newCertificate(a *globalFlags) *cobra.Command {
 		subcommand("show HOST", runQuery(a, firstArgument((*client.Client).Certificate), writeCertificate)),
 		a.mutation(command("renew HOST"), mutateNamed((*client.Client).RenewCertificate)),
 		newCertificateRevoke(a),
+		newChallenge(a),
 	)
 }
 

@@ -53,6 +53,7 @@ func nameSources() map[string]nameSource {
 	nodes := namesFrom((*client.Client).Nodes, "nodes[].name")
 	zones := namesFrom((*client.Client).DNSSEC, "zones[].zone")
 	plans := namesFrom(withDefaultLimit((*client.Client).PlanHistory), "plans[].version.text")
+	challenges := namesFrom((*client.Client).Records, "records[].name")
 	targets := func(c *client.Client, ctx context.Context) (api.Health, error) {
 		return c.Health(ctx, client.HealthFilter{})
 	}
@@ -63,6 +64,7 @@ func nameSources() map[string]nameSource {
 		"steering stop": profiles, "steering resume": profiles,
 		"backend": backends, "breaker": backends,
 		"nodes": nodes, "management": nodes,
+		"certificate challenge set": challenges, "certificate challenge delete": challenges,
 		"plan rollback": plans, "plan dismiss": plans, "plan diff": plans,
 		"endpoint":    endpointNames,
 		"health":      namesFrom(targets, "targets[].id"),
@@ -75,7 +77,6 @@ func nameSources() map[string]nameSource {
 		"secret":      namesFrom((*client.Client).Secrets, "secrets[].name"),
 		"session":     namesFrom((*client.Client).Sessions, "sessions[].name"),
 		"token":       namesFrom((*client.Client).Tokens, "tokens[].name"),
-		"record":      namesFrom((*client.Client).Records, "records[].name"),
 
 		"dnssec ds": zones, "dnssec rollover": zones, "dnssec cancel": zones, "dnssec confirm-ds": zones,
 		"api":          namesFrom(listResources("api"), "resources[].name"),

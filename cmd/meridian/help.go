@@ -78,7 +78,7 @@ func commandGroups() []commandGroup {
 		{"Plans and cluster", []string{"plan", "change", "nodes", "cluster", "management", "backup", "restore"}},
 		{"Security", []string{
 			"login", "logout", "whoami", "session",
-			"certificate", "dnssec", "record", "secret", "subscription", "token", "audit",
+			"certificate", "dnssec", "secret", "subscription", "token", "audit",
 		}},
 		{"Other", []string{"completion", "version", "help"}},
 	}
@@ -106,7 +106,7 @@ func writeHelp(w io.Writer, cmd *cobra.Command) {
 		section("Aliases", "  "+cmd.NameAndAliases())
 	}
 	section("Examples", cmd.Example)
-	section("Available Commands", commandList(cmd, output.TerminalWidth(w) == 0))
+	section("Available Commands", commandList(cmd))
 	section("Flags", ownFlags(cmd).FlagUsagesWrapped(cmp.Or(output.TerminalWidth(w), output.DefaultWidth)))
 	fmt.Fprintln(w)
 	if cmd.HasAvailableSubCommands() {
@@ -117,9 +117,8 @@ func writeHelp(w io.Writer, cmd *cobra.Command) {
 	}
 }
 
-// commandList lists the subcommands of cmd with their summaries. Near-synonyms are only listed for
-// scripts, which discover commands here.
-func commandList(cmd *cobra.Command, forScripts bool) string {
+// commandList lists the subcommands of cmd with their summaries.
+func commandList(cmd *cobra.Command) string {
 	var list strings.Builder
 	add := func(indent string, names []string) {
 		for _, name := range names {
@@ -129,18 +128,7 @@ func commandList(cmd *cobra.Command, forScripts bool) string {
 		}
 	}
 	if cmd.HasParent() {
-		var usual, variants []string
-		for _, sub := range cmd.Commands() {
-			if sub.IsAvailableCommand() && isVariant(sub) {
-				variants = append(variants, sub.Name())
-			} else if sub.IsAvailableCommand() {
-				usual = append(usual, sub.Name())
-			}
-		}
-		if add("  ", usual); forScripts && len(variants) > 0 {
-			list.WriteString("  Variants that only read or edit the plan:\n")
-			add("    ", variants)
-		}
+		add("  ", subcommandNames(cmd))
 		return list.String()
 	}
 	for _, group := range commandGroups() {

@@ -22,7 +22,7 @@ func newLocation(a *globalFlags) *cobra.Command {
 	cmd := group("location",
 		subcommand("list", runQuery(a, noArgument((*client.Client).Locations), writeLocations)),
 		subcommand("show NAME", runQuery(a, firstArgument((*client.Client).Location), writeLocation)),
-		newLocationAdd(a), newLocationRemove(a), newLocationScale(a),
+		newLocationAdd(a), newLocationRemove(a), getCommand(a, "location", "NAME"), setCommand(a, "location", "NAME"),
 	)
 	var profile string
 	var share, over string
@@ -44,7 +44,6 @@ func newLocation(a *globalFlags) *cobra.Command {
 		}
 	}
 	cmd.AddCommand(switches...)
-	cmd.AddCommand(editCommands(a, "location", "NAME")...)
 	return cmd
 }
 
@@ -116,6 +115,7 @@ func gatewayHealth(g *api.Gateway) string {
 func newLocationRemove(a *globalFlags) *cobra.Command {
 	now, o := false, &additionFlags{global: a}
 	cmd := command("remove NAME")
+	cmd.SuggestFor = []string{"delete"}
 	cmd.RunE = a.withClient(func(cmd *cobra.Command, args []string, c *client.Client) error {
 		o.build = func(x *setup.Addition, name string) error { // a file that removes an enabled location would be held
 			drain, err := c.RemoveLocation(cmd.Context(), name, false, o.terms(a))
@@ -143,16 +143,6 @@ func newLocationRemove(a *globalFlags) *cobra.Command {
 	return cmd
 }
 
-func newLocationScale(a *globalFlags) *cobra.Command {
-	return a.mutation(command("scale NAME N"), func(ctx context.Context, c *client.Client, args []string, t api.ChangeOptions) (api.Change, error) {
-		n, err := strconv.Atoi(args[1])
-		if err != nil || n < 1 {
-			return api.Change{}, fmt.Errorf("invalid number of nodes %q: must be a whole number of at least 1", args[1])
-		}
-		return c.ScaleLocation(ctx, args[0], n, t)
-	})
-}
-
 // writeArrivalCounts writes nothing for a location whose requests pass through no node.
 func writeArrivalCounts(w io.Writer, n *api.Arrivals, gateways []api.Gateway) {
 	hasNodes := slices.ContainsFunc(gateways, func(g api.Gateway) bool { return g.State != "" || len(g.Nodes) > 0 })
@@ -166,6 +156,7 @@ func newLocationAdd(a *globalFlags) *cobra.Command {
 	l := &setup.LocationAdd{}
 	o := &additionFlags{global: a, build: l.Build}
 	cmd := command("add NAME")
+	cmd.SuggestFor = []string{"create"}
 	f := cmd.Flags()
 	f.StringVar(&l.ID, "id", "", "ID of the location, consisting of a-z and 0-9 (default: derived from the name)")
 	f.IntVar(&l.Capacity, "capacity", 0, "number of nodes that the location is expected to have")

@@ -90,7 +90,7 @@ func newRoot() *cobra.Command {
 		newInit(), newServe(), newCheck(a), newDemo(), newImport(a),
 		newStatus(a), newResolve(a), newHealth(a), newProfile(a), newLocation(a), newSimulate(a), newLatency(a), newZone(a), newEvents(a), newReport(a), newAudit(a),
 		newEndpoint(a), newFreeze(a), newSteering(a), newChange(a), newPlan(a), newManagement(a), newNodes(a), newCluster(a),
-		newSecret(a), newToken(a), newSubscription(a), newRecord(a), newDrill(a),
+		newSecret(a), newToken(a), newSubscription(a), newDrill(a),
 		newLogin(a), newLogout(a), newWhoami(a), newSession(a),
 		newService(a), newResourceGroup(a, "api", "NAME"), newResourceGroup(a, "recordSet", "NAME:TYPE"),
 		newBackend(a), newBreaker(a), newListener(a), newBGP(a), newExternalDNS(a), newRequest(a),
@@ -140,24 +140,12 @@ func prepare(root *cobra.Command) {
 // addCommonFeatures adds aliases, --watch and name completion to cmd and its
 // subcommands, depending on their names.
 func (a *globalFlags) addCommonFeatures(cmd *cobra.Command) {
-	switch cmd.Name() {
-	case "list":
-		cmd.Aliases = append(cmd.Aliases, "ls")
-	case "show":
-		cmd.Aliases = append(cmd.Aliases, "get")
-	case "remove", "delete":
-		if cmd.CommandPath() != "meridian location remove" { // "location rm" means "location delete"
-			cmd.Aliases = append(cmd.Aliases, "rm")
-		}
-	}
+	addAliases(cmd)
 	switch cmd.Name() {
 	case "list", "show", "history", "status", "health", "steering", "nodes", "cluster", "keys", "audit", "resolve":
 		if cmd.RunE != nil {
 			addWatchFlag(cmd)
 		}
-	}
-	if cmd.Parent() == cmd.Root() {
-		cmd.Aliases = append(cmd.Aliases, otherSpellings(cmd.Name())...)
 	}
 	a.addCompletion(cmd)
 	for _, c := range cmd.Commands() {

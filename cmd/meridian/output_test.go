@@ -182,15 +182,6 @@ func TestTSVEscapesFormulas(t *testing.T) {
 	}
 }
 
-func TestLocationRmIsDelete(t *testing.T) {
-	if _, out, _ := lineOf("location", "rm", "--help"); !strings.Contains(out, "meridian location delete NAME") {
-		t.Errorf("got %q, want the help of location delete", out)
-	}
-	if _, out, _ := lineOf("location", "remove", "--help"); strings.Contains(out, "Aliases:") {
-		t.Errorf("got %q, want no alias", out)
-	}
-}
-
 func TestFailingApplicationChangesNoTSVValue(t *testing.T) {
 	output := func(tsv bool, failing ...string) string {
 		var out strings.Builder

@@ -40,6 +40,16 @@ func writeResources(w io.Writer, all *api.Resources) {
 
 // editCommands returns the get, create, set and delete subcommands for a kind of resource.
 func editCommands(a *globalFlags, kind, argument string) []*cobra.Command {
+	create := &cobra.Command{Use: "create " + argument + " KEY=VALUE...", Args: cobra.MinimumNArgs(1)}
+	return []*cobra.Command{
+		getCommand(a, kind, argument),
+		editCommand(a, kind, api.ActionCreate, create),
+		setCommand(a, kind, argument),
+		editCommand(a, kind, api.ActionDelete, command("delete "+argument)),
+	}
+}
+
+func getCommand(a *globalFlags, kind, argument string) *cobra.Command {
 	get := func(ctx context.Context, c *client.Client, args []string) (map[string]any, error) {
 		if api.ResourceKindOf(kind).Parent == "" {
 			return c.Resource(ctx, kind, "", args[0])
@@ -50,16 +60,16 @@ func editCommands(a *globalFlags, kind, argument string) []*cobra.Command {
 		}
 		return c.Resource(ctx, kind, profile, name)
 	}
-	return []*cobra.Command{
-		subcommand("get "+argument, runQuery(a, get, func(w io.Writer, value *map[string]any) {
-			for _, key := range yamledit.Keys(*value) {
-				fmt.Fprintf(w, "%s: %s\n", key, yamledit.Flow((*value)[key]))
-			}
-		})),
-		editCommand(a, kind, api.ActionCreate, &cobra.Command{Use: "create " + argument + " KEY=VALUE...", Args: cobra.MinimumNArgs(1)}),
-		editCommand(a, kind, api.ActionUpdate, &cobra.Command{Use: "set " + argument + " KEY=VALUE...", Args: cobra.MinimumNArgs(2)}),
-		editCommand(a, kind, api.ActionDelete, &cobra.Command{Use: "delete " + argument, Args: cobra.ExactArgs(1)}),
-	}
+	return subcommand("get "+argument, runQuery(a, get, func(w io.Writer, value *map[string]any) {
+		for _, key := range yamledit.Keys(*value) {
+			fmt.Fprintf(w, "%s: %s\n", key, yamledit.Flow((*value)[key]))
+		}
+	}))
+}
+
+func setCommand(a *globalFlags, kind, argument string) *cobra.Command {
+	cmd := &cobra.Command{Use: "set " + argument + " KEY=VALUE...", Args: cobra.MinimumNArgs(2)}
+	return editCommand(a, kind, api.ActionUpdate, cmd)
 }
 
 func editCommand(a *globalFlags, kind, action string, cmd *cobra.Command) *cobra.Command {
@@ -69,9 +79,6 @@ func editCommand(a *globalFlags, kind, action string, cmd *cobra.Command) *cobra
 	}
 	return a.guardedMutation(cmd, func(ctx context.Context, c *client.Client, args []string, t api.ChangeOptions) (out api.Change, err error) {
 		change := api.ResourceChange{Action: action, Kind: kind, Name: args[0]}
-		if kind == "location" && action == api.ActionCreate {
-			change.Value = map[string]any{"disableGateway": true} // so that it can be tested before it gets traffic
-		}
 		if change.Set, err = parseAssignments(args[1:]); err != nil {
 			return out, err
 		}

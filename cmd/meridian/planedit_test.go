@@ -82,9 +82,7 @@ func TestPlanEdits(t *testing.T) {
 		{"endpoint set shop/us target=192.0.2.11 priority=3", "target: 192.0.2.10}", "target: 192.0.2.11, priority: 3}"},
 		{"endpoint create shop/asia target=192.0.2.12", "        location: West Europe\n", "        location: West Europe\n      - {name: asia, target: 192.0.2.12}\n"},
 		{"endpoint delete shop/eu", "      - name: eu\n        location: West Europe\n", ""},
-		{"location create Japan|East sku.capacity=2", "profiles:\n", "  - {name: Japan East, disableGateway: true, sku: {capacity: 2}}\nprofiles:\n"},
 		{"location set westus2 disableGateway=true", "- name: West US 2 ", "- name: West US 2\n    disableGateway: true\n   "},
-		{"location delete westus2", "  - name: West US 2                     # the first\n    gateways: [{name: g1, addresses: [192.0.2.1]}]\n", ""},
 		{"profile set shop ttl=5 monitorConfig.path=/health trafficRoutingMethod=", "    trafficRoutingMethod: Priority\n", "    ttl: 5\n    monitorConfig: {path: /health}\n"},
 		{"profile delete all", "  - {name: all, trafficRoutingMethod: Priority, endpoints: [{name: shop, profile: shop}]}\n", ""},
 		{"backend set b1 region=japaneast", "region: eastus", "region: japaneast"},
@@ -135,7 +133,6 @@ func TestPlanEditRefusals(t *testing.T) {
 	file := write(t, t.TempDir(), "service.yaml", editedPlan)
 	server, put := planServer(t, "api", file)
 	for _, tt := range []struct{ args, want string }{
-		{"location delete westeurope", `location "westeurope" is still used by profile shop endpoint eu; remove those references first`},
 		{"profile delete shop", "still used by profile all endpoint shop"},
 		{"backend delete b1", "still used by backend pool service"},
 		{"backend delete pool", "still used by api orders"},

@@ -7,7 +7,8 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// This file accepts the command lines that people guess, and keeps near-synonyms out of their way.
+// This file accepts the command lines that people guess. Commands whose names look or sound alike
+// must not make different changes, which TestSimilarNamesMeanOneCommand checks.
 
 // sameAs annotates a command that is another name for the command with the given path.
 const sameAs = "same-as"
@@ -23,6 +24,23 @@ func addProfileCommands(service, profile *cobra.Command) {
 			cmd.Annotations = map[string]string{sameAs: "meridian profile " + cmd.Name()}
 			service.AddCommand(cmd)
 		}
+	}
+}
+
+// addAliases adds the usual alternatives to the name of a command.
+func addAliases(cmd *cobra.Command) {
+	switch cmd.Name() {
+	case "list":
+		cmd.Aliases = append(cmd.Aliases, "ls")
+	case "show":
+		if !slices.Contains(subcommandNames(cmd.Parent()), "get") {
+			cmd.Aliases = append(cmd.Aliases, "get")
+		}
+	case "remove", "delete":
+		cmd.Aliases = append(cmd.Aliases, "rm")
+	}
+	if cmd.Parent() == cmd.Root() {
+		cmd.Aliases = append(cmd.Aliases, otherSpellings(cmd.Name())...)
 	}
 }
 
@@ -44,10 +62,4 @@ func otherSpellings(name string) []string {
 func impliesList(cmd *cobra.Command, args []string) bool {
 	lists := []string{"nodes", "health", "steering", "cluster", "keys", "events", "audit"}
 	return len(args) == 1 && (args[0] == "list" || args[0] == "ls") && slices.Contains(lists, cmd.Name())
-}
-
-// isVariant reports whether a command sounds like a sibling that most people should use instead.
-func isVariant(cmd *cobra.Command) bool {
-	usual := map[string]string{"create": "add", "delete": "remove", "get": "show"}[cmd.Name()]
-	return cmd.CommandPath() == "meridian location scale" || slices.Contains(subcommandNames(cmd.Parent()), usual)
 }

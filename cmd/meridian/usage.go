@@ -3,6 +3,8 @@ package main
 import (
 	"errors"
 	"fmt"
+	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -112,18 +114,21 @@ func unknownCommand(cmd *cobra.Command, args []string) error {
 	}
 	names := subcommandNames(cmd)
 	meant := configs.Meant(args[0], names)
-	if nested := nestedCommands(cmd, args[0]); meant == "" && len(nested) > 0 {
-		meant = " (did you mean " + strings.Join(nested, " or ") + "?)"
+	if related := relatedCommands(cmd, args[0]); len(related) > 0 {
+		meant = " (did you mean " + strings.Join(related, " or ") + "?)"
 	}
 	return fmt.Errorf("unknown command %q for %q%s; available commands are %s", args[0], cmd.CommandPath(), meant, strings.Join(names, ", "))
 }
 
-// nestedCommands returns the quoted paths of the commands with the given name that are
-// two levels below cmd, such as "location disable".
-func nestedCommands(cmd *cobra.Command, name string) (out []string) {
-	for _, group := range cmd.Commands() {
-		if sub, _, _ := group.Find([]string{name}); sub != group && sub.Annotations[sameAs] == "" && !sub.Hidden {
-			out = append(out, fmt.Sprintf("%q", group.Name()+" "+name))
+// relatedCommands returns the quoted paths of the commands, up to two levels below cmd, that have the
+// given word as their name, as an alias or in SuggestFor. For example, "disable" finds "location disable".
+func relatedCommands(cmd *cobra.Command, word string) (out []string) {
+	for _, child := range cmd.Commands() {
+		for _, c := range slices.Concat([]*cobra.Command{child}, child.Commands()) {
+			matches := c.Name() == word || c.HasAlias(word) || slices.Contains(c.SuggestFor, word)
+			if matches && c.Annotations[sameAs] == "" && !c.Hidden {
+				out = append(out, strconv.Quote(strings.TrimPrefix(c.CommandPath(), cmd.CommandPath()+" ")))
+			}
 		}
 	}
 	return out

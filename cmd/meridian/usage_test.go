@@ -106,7 +106,7 @@ func TestMistakes(t *testing.T) {
 		"location disable x -–reason a":      "unknown flag: -–reason; the command line contains '–'",
 		"location disable “West US”":         "(U+201C), perhaps from pasted text",
 		"status now":                         `unexpected argument "now"`,
-		"location scale":                     "wrong number of arguments: 0\nusage: meridian location scale NAME N",
+		"scale":                              "wrong number of arguments: 0\nusage: meridian scale NAME N",
 		"backend create cart --url http://x": "unknown flag: --url; keys of the service document are written without dashes, as in url=VALUE",
 	} {
 		if code, out, errs := lineOf(strings.Fields(line)...); code != exitRefused || out != "" || !strings.Contains(errs, want) {

@@ -165,7 +165,7 @@ service: service.yaml
 		})
 	}
 	w.awaitNodes(t, "A flat.gtm.test", "an address", func(m *dns.Msg) bool { return len(m.Answer) > 0 })
-	w.change(t, "record", "set", "_acme-challenge.mail.gtm.test", "--text", "token", "--ttl", fmt.Sprint(w.ttl))
+	w.change(t, "certificate", "challenge", "set", "_acme-challenge.mail.gtm.test", "--text", "token", "--ttl", fmt.Sprint(w.ttl))
 }
 
 // meridian runs a command against the primary.

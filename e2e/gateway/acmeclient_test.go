@@ -79,8 +79,8 @@ chmod 600 rfc2136.ini`)
 			},
 			{
 				"certbot by command", `export MERIDIAN_SERVERS=$NODE MERIDIAN_TOKEN_FILE=$PWD/lego.token; ` + certbot + `--manual --preferred-challenges dns \
-  --manual-auth-hook 'meridian record set _acme-challenge.$CERTBOT_DOMAIN --text $CERTBOT_VALIDATION' \
-  --manual-cleanup-hook 'meridian record delete _acme-challenge.$CERTBOT_DOMAIN --text $CERTBOT_VALIDATION' -d shop.gtm.test`,
+  --manual-auth-hook 'meridian certificate challenge set _acme-challenge.$CERTBOT_DOMAIN --text $CERTBOT_VALIDATION' \
+  --manual-cleanup-hook 'meridian certificate challenge delete _acme-challenge.$CERTBOT_DOMAIN --text $CERTBOT_VALIDATION' -d shop.gtm.test`,
 				"live/shop.gtm.test/cert.pem", "shop.gtm.test",
 			},
 			{
@@ -113,9 +113,9 @@ chmod 600 rfc2136.ini`)
 		t.Errorf("got records %+v, %v, want all proofs deleted", all, err)
 	}
 	for order, want := range map[string]string{
-		"record set www.gtm.test --text x": "may change only _acme-challenge.*",
-		"secret list":                      "role",
-		"location list":                    "role",
+		"certificate challenge set www.gtm.test --text x": "may change only _acme-challenge.*",
+		"secret list":   "role",
+		"location list": "role",
 	} {
 		out, err := hosttest.Attempt(t, "env", "SSL_CERT_FILE="+n.Path("roots.pem"), "sh", "-c",
 			fmt.Sprintf("meridian --server https://localhost:%d --token-file %s %s", admin.Port(), n.Path("lego.token"), order))
@@ -131,8 +131,8 @@ chmod 600 rfc2136.ini`)
 		}
 	}
 	forEachOutput(t, n, hidden)
-	for _, list := range []string{"secret", "token", "record"} {
-		text, _ := harness.CLI(t, n.Server(), list, "list", "-o", "json")
+	for _, list := range []string{"secret", "token", "certificate challenge"} {
+		text, _ := harness.CLI(t, n.Server(), strings.Fields(list+" list -o json")...)
 		hidden(list+" list", []byte(text))
 	}
 	text, _ := harness.CLI(t, n.Server(), "plan", "show", "-o", "json")

@@ -92,7 +92,6 @@ meridian token delete maintenance
 #run services.md#removing-a-region
 #run plan.md#editing-single-objects
 shows 3 meridian profile show contoso -o json --query ttl
-refused meridian location delete "West Europe"
 
 # From here on, the plan comes from the file, which is init's default.
 cp three/service.yaml three/westus2-1.yaml .
@@ -173,9 +172,9 @@ ttl 5
 crash westus2-1
 #run runbooks.md#a-region-is-lost
 refused shows 127.0.0.1 answer $america
-refused meridian location scale japaneast 2 --reason "needs the primary"
+refused meridian location set japaneast sku.capacity=2 --reason "needs the primary"
 #run runbooks.md#the-primary-is-lost
-meridian location scale japaneast 2 --reason "has a primary again"
+meridian location set japaneast sku.capacity=2 --reason "has a primary again"
 #run runbooks.md#the-primary-is-lost
 sed -i -E 's/"ttl": ?5/"ttl": 4/' plan/service.json
 #run runbooks.md#the-primary-is-lost
@@ -228,5 +227,5 @@ refused get 127.0.0.5 /orders/7
 shows backend-key meridian secret list
 shows "must be restored" meridian location show japaneast
 refused shows westus2-1 meridian nodes
-meridian location scale japaneast 1 --reason "the restored node is the primary"
+meridian location set japaneast sku.capacity=1 --reason "the restored node is the primary"
 #run runbooks.md#restoring-a-backup

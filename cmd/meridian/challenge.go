@@ -12,24 +12,25 @@ import (
 	"meridian/cmd/meridian/output"
 )
 
-func newRecord(a *globalFlags) *cobra.Command {
-	cmd := group("record")
+func newChallenge(a *globalFlags) *cobra.Command {
+	cmd := group("challenge")
+	cmd.SuggestFor = []string{"record"}
 	list := runQuery(a, noArgument((*client.Client).Records), func(w io.Writer, all *api.TextRecords) {
-		if writeRecords(w, all); len(all.Records) == 0 {
-			fmt.Fprintln(cmd.ErrOrStderr(), "There are no temporary TXT records. To list the records of the plan, run: meridian recordset list")
+		if writeChallenges(w, all); len(all.Records) == 0 {
+			fmt.Fprintln(cmd.ErrOrStderr(), "There are no temporary TXT records.")
 		}
 	})
-	cmd.AddCommand(subcommand("list", list), newRecordSet(a), newRecordDelete(a))
+	cmd.AddCommand(subcommand("list", list), newChallengeSet(a), newChallengeDelete(a))
 	return cmd
 }
 
-func writeRecords(w io.Writer, all *api.TextRecords) {
+func writeChallenges(w io.Writer, all *api.TextRecords) {
 	output.Table(w, []any{"RECORD", "TEXT", "TTL", "UNTIL", "BY"}, all.Records, func(r *api.TextRecord) []any {
 		return []any{r.Name, r.Text, r.TTL, formatTime(&r.Expires), r.By}
 	})
 }
 
-func newRecordSet(a *globalFlags) *cobra.Command {
+func newChallengeSet(a *globalFlags) *cobra.Command {
 	var o api.RecordOrder
 	var ttl int
 	cmd := command("set NAME --text TEXT")
@@ -44,7 +45,7 @@ func newRecordSet(a *globalFlags) *cobra.Command {
 	return cmd
 }
 
-func newRecordDelete(a *globalFlags) *cobra.Command {
+func newChallengeDelete(a *globalFlags) *cobra.Command {
 	var text string
 	cmd := a.mutation(command("delete NAME"), func(ctx context.Context, c *client.Client, args []string, t api.ChangeOptions) (api.Change, error) {
 		return c.DeleteRecord(ctx, args[0], text, t)
