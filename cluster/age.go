@@ -68,7 +68,7 @@ func (l *Ledger) ShortenDowntime(d time.Duration) {
 }
 
 // newMessage encodes a record, prefixed with its age as a varint. If the age is estimated, the
-// varint is padded with a zero byte. Earlier releases decode the padded varint as the same number.
+// varint is padded with a zero byte.
 func newMessage(age time.Duration, estimated bool, raw []byte) []byte {
 	b := appendMessage(make([]byte, 0, binary.MaxVarintLen64+len(raw)), age, nil)
 	if estimated {

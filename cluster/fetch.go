@@ -29,17 +29,7 @@ var ErrRefused = errors.New("some records were refused")
 // Options.Changed has processed the new records.
 func (c *Cluster) Fetch(ctx context.Context, from NodeID, k Kind) error {
 	err := c.gossip.fetch(ctx, from, k)
-	if _, responded := errors.AsType[*RemoteError](err); !responded {
-		return errors.Join(err, c.flushChanges(ctx))
-	}
-	// Earlier releases do not support callFetch. Fall back to calling Pull until it brings no new
-	// records.
-	for state := c.o.States[k]; ; {
-		before := string(state.Digest())
-		if err := c.Pull(ctx, from, k); err != nil || string(state.Digest()) == before {
-			return err
-		}
-	}
+	return errors.Join(err, c.flushChanges(ctx))
 }
 
 func (g *gossip) fetch(ctx context.Context, from NodeID, k Kind) (refused error) {
@@ -201,9 +191,8 @@ func (q *fetchQueue) take() map[Kind]NodeID {
 // difference.
 const repairTimeout = 5 * time.Second
 
-// runFetches downloads missing records from peers, one queued request at a time. A download fails
-// if the peer runs an older release or cannot be dialed. The peer is then asked to send the records
-// over gossip.
+// runFetches downloads missing records from peers, one queued request at a time. If a peer cannot
+// be dialed, it is asked to send the records over gossip.
 func (g *gossip) runFetches(stop <-chan struct{}) {
 	for {
 		select {

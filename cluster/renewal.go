@@ -19,7 +19,7 @@ const (
 	renewalUnit  = 20 * time.Millisecond
 
 	// renewalPrefix is prepended to a record kind to mark a payload as renewals rather than a
-	// record. Earlier releases see an unknown kind and ignore the payload.
+	// record.
 	renewalPrefix = "+"
 	// renewalsPerItem limits the size of a batch of renewals, so that several batches fit in one
 	// packet.

@@ -99,9 +99,6 @@ func (x *exchange) mayAlias(alias []byte) bool {
 	if _, signed := x.view.content.ZoneKeys[x.zone.name]; signed && len(parentName(alias)) == len(x.zone.origin) {
 		return false
 	}
-	if avoid := x.worker.server.options.AvoidAliases; avoid != nil && avoid() {
-		return false
-	}
 	_, taken := x.view.find(alias)
 	return !taken
 }

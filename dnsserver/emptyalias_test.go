@@ -95,16 +95,6 @@ func TestEmptyAnswersAreNotShared(t *testing.T) {
 	}
 }
 
-func TestNoAliasThatOtherServersDeny(t *testing.T) {
-	w := aliasWorld(t, false)
-	w.worker.server.options.AvoidAliases = func() bool { return true }
-	for _, query := range []string{"A pay.gtm.test.", "A _no-a.pay.gtm.test."} {
-		if got := summary(w.ask(query + " +subnet=9.9.9.0/24")); !strings.HasPrefix(got, "NOERROR ") {
-			t.Errorf("%s: got %s, want an empty answer", query, got)
-		}
-	}
-}
-
 func TestAskShowsAnEmptyAnswerWithoutRecords(t *testing.T) {
 	got, err := newWorld(t).view.Ask(Question{
 		Name: "strict.gtm.test.", Type: dns.TypeA, Client: netip.MustParsePrefix("9.9.9.0/24"), Resolver: netip.IPv6Loopback(),

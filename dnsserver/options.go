@@ -46,9 +46,6 @@ type Options struct {
 	// below the apex of a zone and has no records of its own. The label is in lower case
 	// and valid only during the call. The function must not block, and may be nil.
 	UnknownLabel func(label []byte, resolver netip.Addr, now time.Time)
-	// AvoidAliases reports whether another name server of the zones would deny that empty aliases
-	// exist. It must not block, and may be nil.
-	AvoidAliases func() bool
 	QueryLog     *QueryLog     // nil disables the query log
 	Cookies      CookieSecrets // if Current is zero, a random secret is used
 	Limits       Limits

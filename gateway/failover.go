@@ -86,7 +86,7 @@ func (x *exchange) relayTo(peers []Peer, d disposition.Decision, f record.Failov
 	before := x.route.Decision
 	x.route.Decision = d
 	res, err := (&relayTransport{x, peers}).RoundTrip(&out) //nolint:bodyclose // forward closes it
-	if unreachable, ok := errors.AsType[*unreachableError](err); ok && !unreachable.bodyLost {
+	if _, unreachable := errors.AsType[*unreachableError](err); unreachable {
 		if x.route.Decision = before; d.Reason.FollowsActive() { // this gateway may become active
 			x.record.Relayer = relayer
 		}

@@ -3,7 +3,6 @@ package gateway
 import (
 	"cmp"
 	"context"
-	"errors"
 	"net/http"
 	"net/url"
 	"slices"
@@ -17,9 +16,7 @@ import (
 
 // Headers with which peers keep pinned backend connections tied to the client connection.
 const (
-	// headerRelayLogin replaces headerRelay on a request with connection-based credentials.
-	// A node that cannot pin connections refuses the request with ReasonBadRelay, because
-	// it has no headerRelay, instead of sharing the login with other clients.
+	// headerRelayLogin replaces headerRelay if release 0.6.0 relays a request with connection-based credentials.
 	headerRelayLogin = "Meridian-Relay-Login"
 	// headerPinned tells the relaying node that the client now has a pinned connection.
 	headerPinned = "Meridian-Pinned"
@@ -27,11 +24,9 @@ const (
 	headerUnpin = "Meridian-Unpin"
 )
 
-var errCannotPin = errors.New("the node runs an older release that cannot keep an NTLM or Negotiate login private")
-
 // relayedConn describes the client connection of a relayed request.
 type relayedConn struct {
-	number uint64 // 0 if the relaying node runs an older release
+	number uint64 // 0 if the relay header names none
 	pinned bool   // some node has pinned a backend connection to it
 }
 
@@ -69,18 +64,12 @@ func preferPinned(c *clientconn.Conn, peers []Peer) []Peer {
 	return peers
 }
 
-// refusedLogin handles the part of a peer's response that concerns pinned connections. It
-// returns true, and closes the body, if the peer did not understand headerRelayLogin.
-func (x *exchange) refusedLogin(node string, res *http.Response) bool {
+// notePinned records that a peer has pinned a backend connection to the client, if its response says so.
+func (x *exchange) notePinned(node string, res *http.Response) {
 	if res.Header[headerPinned] != nil {
 		delete(res.Header, headerPinned)
 		x.conn.Pin(node)
 	}
-	if res.StatusCode != http.StatusBadRequest || x.r.Header[headerRelayLogin] == nil || res.Header.Get(headerReason) != string(ReasonBadRelay) {
-		return false
-	}
-	_ = res.Body.Close()
-	return true
 }
 
 // unpinAt tells a peer, or this node if node is "", that a client connection has been closed. If that

@@ -13,7 +13,6 @@ import (
 	"meridian/gateway/disposition"
 	"meridian/gateway/headers"
 	"meridian/gateway/peerlink"
-	"meridian/gateway/record"
 	"meridian/gateway/stats"
 )
 
@@ -54,11 +53,7 @@ const paramCounted = "&counted="
 
 // setRelayHeaders adds the headers that describe the client to a peer.
 func (x *exchange) setRelayHeaders(counted []string) {
-	name := headerRelay
-	if record.HasConnectionAuth(x.r.Header) {
-		name = headerRelayLogin
-	}
-	x.setHeader(x.r.Header, slotRelay, name, x.relayHeader("", counted))
+	x.setHeader(x.r.Header, slotRelay, headerRelay, x.relayHeader("", counted))
 	x.relayClientCertificate(x.r.Header)
 }
 
@@ -88,15 +83,8 @@ func (c *relayTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	for _, peer := range preferPinned(c.x.conn, c.peers) {
 		node := peer.Node
 		res, wait, err := c.x.g.peers.Relay(node, r, c.x.grpc != nil)
-		if err == nil && c.x.refusedLogin(node, res) {
-			unreachable.add(node, errCannotPin, ReasonUnavailable.retryAfter())
-			if c.x.body != nil {
-				unreachable.bodyLost = true
-				break
-			}
-			continue
-		}
 		if err == nil {
+			c.x.notePinned(node, res)
 			c.x.route.Location = peer.Location
 			c.x.g.stats.Relayed(peer.Location, c.x.route.Reason.Code())
 			return res, nil
@@ -113,8 +101,6 @@ func (c *relayTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 type unreachableError struct {
 	wait time.Duration // time until another attempt may succeed
 	errs []error
-
-	bodyLost bool // a node has refused the request after it was sent the body
 }
 
 func (e *unreachableError) add(node string, err error, wait time.Duration) {

@@ -28,7 +28,7 @@ type Stream struct {
 	ServerName string         // SNI that the client sent, if any
 	ALPN       string         // application protocol that was negotiated with the client, if any
 	Postgres   bool           // the client began with a PostgreSQL SSLRequest
-	Via        string         // location of the node that relays it; older releases leave it empty
+	Via        string         // location of the node that relays it
 }
 
 // A stream starts as an HTTP upgrade request on a relay connection, with the client's

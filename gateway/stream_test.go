@@ -95,7 +95,7 @@ func TestStreamsRefused(t *testing.T) {
 		want    string
 	}{
 		"no listener":  {none, "192.0.2.7:1", "no_listener"},
-		"older node":   {nil, "192.0.2.7:1", "bad_relay_field"},
+		"no streams":   {nil, "192.0.2.7:1", "bad_relay_field"},
 		"no client":    {none, "", "bad_relay_field"},
 		"long request": {none, "192.0.2.7:1", "bad_relay_field"},
 	} {

@@ -2,7 +2,6 @@ package healthprobe
 
 import (
 	"context"
-	"fmt"
 	"net"
 	"net/netip"
 	"slices"
@@ -110,30 +109,6 @@ func TestUsableAddresses(t *testing.T) {
 	} {
 		if got := (Decision{DownAddresses: tc.down}).UsableAddresses(all); !slices.Equal(got, tc.want) {
 			t.Errorf("with %v down: got %v, want %v", tc.down, got, tc.want)
-		}
-	}
-}
-
-// TestVotesOfOlderNodes checks that nodes that still probe a gRPC target over HTTP
-// cannot take it down.
-func TestVotesOfOlderNodes(t *testing.T) {
-	for upgraded, want := range []routing.Health{routing.Unchecked, routing.Unchecked, routing.Up, routing.Up} {
-		var q Quorum
-		var locations []routing.LocationName
-		now := time.Now()
-		for i := range 3 {
-			e := Entry{Target: "t", Health: routing.Down, Held: routing.Down, Reason: ReasonProtocol, Answered: true}
-			if i < upgraded {
-				e = Entry{Target: "t", Health: routing.Up, Reason: ReasonOK, Extended: true}
-			}
-			name := fmt.Sprint("l", i)
-			locations = append(locations, routing.LocationName(name))
-			if _, err := q.Receive(now, transmit(t, Row{Observer: name, Location: locations[i], At: now, Entries: []Entry{e}}, "t")); err != nil {
-				t.Fatal(err)
-			}
-		}
-		if got := q.Decide(now, locations, []Subject{{Target: "t", Interval: time.Second, Extended: true}})[0].Health; got != want {
-			t.Errorf("%d of 3 locations upgraded: got %s, want %s", upgraded, got, want)
 		}
 	}
 }

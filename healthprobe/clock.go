@@ -8,8 +8,6 @@ import (
 )
 
 // detailClockDisputed explains a probe that succeeded by the clocks of only half of the nodes.
-// Its reason is ReasonLocal, because earlier releases count a reason that they do not know as
-// a failure.
 const detailClockDisputed = "the certificate is valid by the clocks of some nodes, but not by this node's; synchronize the clocks"
 
 // verifyDated checks the certificate by this node's clock. If that fails, it accepts a

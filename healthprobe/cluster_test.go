@@ -43,7 +43,6 @@ type testNode struct {
 	quorum   Quorum
 	stored   []byte
 	around   Surroundings
-	legacy   bool // behaves like a release without holds in rows
 }
 
 const clusterStep = 250 * time.Millisecond
@@ -249,9 +248,7 @@ func (c *testCluster) send(from int) {
 	node.SetSurroundings(node.around)
 	row := node.Row()
 	c.receive(from, row)
-	if !node.legacy {
-		node.Follow(row, &node.quorum)
-	}
+	node.Follow(row, &node.quorum)
 	node.quorum.Stamp(&row)
 	data := row.Encode(60_000)[0]
 	for to, other := range c.nodes {
@@ -263,24 +260,8 @@ func (c *testCluster) send(from int) {
 			c.t.Fatal(err)
 		}
 		got.Observer, got.Boot, got.N = row.Observer, row.Boot, row.N
-		if node.legacy || other.legacy {
-			got = withoutHolds(got)
-		}
 		c.receive(to, got)
 	}
-}
-
-// withoutHolds is a row as releases that do not know flagHolding read and write it.
-func withoutHolds(row Row) Row {
-	entries := make([]Entry, len(row.Entries))
-	for i, e := range row.Entries {
-		if e.Holding {
-			e.Health, e.Holding = routing.Down, false
-		}
-		entries[i] = e
-	}
-	row.Entries = entries
-	return row
 }
 
 func (c *testCluster) targetOf(hash uint64) (TargetID, bool) {

@@ -43,7 +43,6 @@ type Subject struct {
 
 	Interval time.Duration
 	Initial  Initial // status before any decision has been made
-	Extended bool    // Target.Extended; only votes with Entry.Extended count
 
 	// Drilled is the location of the target if an outage drill simulates its loss. It is
 	// then absent from this decision, as it would be after a real loss.
@@ -55,7 +54,7 @@ type Subject struct {
 // Equal reports whether all fields are equal.
 func (s Subject) Equal(o Subject) bool {
 	return s.Target == o.Target && s.Own == o.Own && s.Service == o.Service && s.Near == o.Near && s.Group == o.Group &&
-		s.Relays == o.Relays && s.Interval == o.Interval && s.Initial == o.Initial && s.Extended == o.Extended &&
+		s.Relays == o.Relays && s.Interval == o.Interval && s.Initial == o.Initial &&
 		s.Drilled == o.Drilled && s.Place == o.Place && slices.Equal(s.Addresses, o.Addresses)
 }
 
@@ -315,7 +314,7 @@ func votesOn(votes []Vote, now time.Time, observers []received, s Subject, t *ta
 		e := h.row.find(s.Target, &hint)
 		outdated := e != nil && h.at.Before(t.moved.Add(longSilence)) &&
 			h.written.Add(e.Since.Sub(h.row.At)).Before(t.moved)
-		if e != nil && !outdated && (e.Extended || !s.Extended) {
+		if e != nil && !outdated {
 			b.Health, b.Holding, b.Anchored = e.Health, e.Holding, e.anchored(h.row.Anchor)
 			b.Abstains = b.Abstains || h.predatesReconnect(e, s.Interval)
 			if b.RowAge < rowGrace && !h.at.Before(settled) {

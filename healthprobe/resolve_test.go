@@ -179,24 +179,18 @@ func TestFlappingIsDamped(t *testing.T) {
 	}
 }
 
-// Manual failback also holds at a node that has lost its data, and in a cluster with
-// nodes of an older release.
+// Manual failback also holds at a node that has lost its data.
 func TestManualFailbackInCluster(t *testing.T) {
-	for name, prepare := range map[string]func(*testCluster){
-		"new node":   func(c *testCluster) { c.crash(1); c.nodes[1].stored = nil; c.start(1) },
-		"older node": func(c *testCluster) { c.nodes[1].legacy = true },
-	} {
-		t.Run(name, func(t *testing.T) {
-			runCluster(t, 3, manualCheck(), func(c *testCluster) {
-				c.outage(0, c.fail, c.repair)
-				prepare(c)
-				c.run(time.Minute)
-				c.expect("before the release", "duu")
-				c.release(0)
-				c.expect("after the release", "uuu")
-			})
-		})
-	}
+	runCluster(t, 3, manualCheck(), func(c *testCluster) {
+		c.outage(0, c.fail, c.repair)
+		c.crash(1)
+		c.nodes[1].stored = nil
+		c.start(1)
+		c.run(time.Minute)
+		c.expect("before the release", "duu")
+		c.release(0)
+		c.expect("after the release", "uuu")
+	})
 }
 
 // What an observer saw while it was cut off does not make a later failure a flap,
@@ -264,12 +258,10 @@ func TestIsolatedLocation(t *testing.T) {
 	}
 }
 
-// Older releases read the two lowest bits of an entry's flags as its health and
-// ignore flagHolding, so a hold must be encoded as down.
-func TestHoldIsDownForOlderNodes(t *testing.T) {
+// Release 0.6.0 ignores the votes on some kinds of target if they lack flagExtended.
+func TestEntriesHaveExtendedFlag(t *testing.T) {
 	row := Row{Location: "l1", At: epochStart()}
-	flags := row.encodeEntry(&Entry{Target: "t", Health: routing.Up, Holding: true}, nil)[8]
-	if got := routing.Health(flags & 3); got != routing.Down {
-		t.Errorf("got %v, want down", got)
+	if flags := row.encodeEntry(&Entry{Target: "t", Health: routing.Up}, nil)[8]; flags&0x80 == 0 {
+		t.Errorf("got the flags %08b, want the highest bit set", flags)
 	}
 }

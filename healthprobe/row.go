@@ -34,7 +34,6 @@ type Entry struct {
 	Target   TargetID
 	Health   routing.Health // what the observer's probes find: its vote
 	Holding  bool           // Health is up, but the observer delays the return: rise, hold-down or manual failback
-	Extended bool           // the observer probes with settings for which Target.Extended is true
 	Held     routing.Health // the quorum's verdict at the observer; a joining node adopts it
 	Since    time.Time      // of Health
 	Reason   Reason
@@ -125,12 +124,11 @@ const (
 // The flags of an encoded entry. Bits 0 to 3 are Health and Held.
 const (
 	flagAnswered = 1 << 4
-	// An entry with flagHolding is encoded as down, so that older nodes, which
-	// ignore the flag, also keep the target out of their answers.
+	// An entry with flagHolding is encoded as down.
 	flagHolding = 1 << 5
-	// flagAddress marks the entry of one address of a target. Older nodes drop the entry,
-	// because they do not know its hash.
-	flagAddress  = 1 << 6
+	// flagAddress marks the entry of one address of a target.
+	flagAddress = 1 << 6
+	// flagExtended is always set. Without it, release 0.6.0 ignores the votes on some kinds of target.
 	flagExtended = 1 << 7
 )
 
@@ -172,7 +170,7 @@ func (r Row) withoutDoubted() Row {
 	r.Entries = slices.Clone(r.Entries)
 	for i, e := range r.Entries {
 		if e.Doubted {
-			r.Entries[i] = Entry{Target: e.Target, Extended: e.Extended, Reason: ReasonOwnNetwork, Age: -1}
+			r.Entries[i] = Entry{Target: e.Target, Reason: ReasonOwnNetwork, Age: -1}
 		}
 	}
 	return r
@@ -222,7 +220,7 @@ func appendText(b []byte, s string) []byte {
 }
 
 func (r Row) encodeEntry(e *Entry, reasons []Reason) []byte {
-	health, flags := e.Health, byte(e.Held)&3<<2
+	health, flags := e.Health, flagExtended|byte(e.Held)&3<<2
 	if e.Answered {
 		flags |= flagAnswered
 	}
@@ -230,9 +228,6 @@ func (r Row) encodeEntry(e *Entry, reasons []Reason) []byte {
 		health, flags = routing.Down, flags|flagHolding
 	}
 	flags |= byte(health) & 3
-	if e.Extended {
-		flags |= flagExtended
-	}
 	hash, isAddress := addressHash(e.Target)
 	if isAddress {
 		flags |= flagAddress
@@ -311,7 +306,6 @@ func (d *rowDecoder) entry(at time.Time, reasons []Reason) (hash uint64, e Entry
 	hash = binary.BigEndian.Uint64(d.Bytes(8))
 	flags, reason := d.Byte(), int(d.Byte())
 	e.Health, e.Held, e.Answered = routing.Health(flags&3), routing.Health(flags>>2&3), flags&flagAnswered != 0
-	e.Extended = flags&flagExtended != 0
 	if flags&flagAddress != 0 {
 		e.Target = addressIDOf(hash)
 	}

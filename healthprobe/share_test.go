@@ -14,7 +14,7 @@ import (
 func TestSharedProbe(t *testing.T) {
 	var requests atomic.Int32
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		if requests.Add(1) == 1 { // later responses are those of an earlier release
+		if requests.Add(1) == 1 { // later responses name no service
 			w.Header().Set(headerUnhealthy, "aaaa,cccc")
 		}
 		w.WriteHeader(http.StatusServiceUnavailable)

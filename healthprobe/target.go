@@ -80,15 +80,6 @@ func (t Target) certificateChain() [][]byte {
 	return t.Certificate.Certificate
 }
 
-// Extended reports whether t uses settings that older releases do not know. Their nodes
-// refuse such a plan and keep probing the target as their previous plan says, so their
-// votes must not count.
-func (t Target) Extended() bool {
-	c := &t.Check
-	request := c.Protocol > TCP || c.Head || c.Dialog != Dialog{} || len(c.Values) > 0 || len(t.Additional) > 0
-	return request || c.Body.isSet() || c.StatusOnly || c.AllowLegacy || t.Roots != "" || t.Certificate != nil
-}
-
 // Place identifies the network destination that a health status belongs to.
 func (t Target) Place() string { return t.Host + " " + t.Addr.String() }
 

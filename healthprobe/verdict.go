@@ -87,7 +87,7 @@ func (m *Monitor) row(now time.Time) Row {
 	}
 	for _, w := range m.watches.sorted {
 		e := w.tracker.entry(w.observed, now, w.target.Check.Interval)
-		e.Extended, e.Inferred, e.Doubted = w.target.Extended(), w.hidden, w.doubted
+		e.Inferred, e.Doubted = w.hidden, w.doubted
 		switch {
 		case w.trouble.Reason.blind() && (e.Age < 0 || e.Age >= FreshFor(w.target.Check.Interval)):
 			e.Reason = w.trouble.Reason

@@ -53,10 +53,10 @@ func (r Row) silenced(subjects []Subject) Row {
 	for i := range subjects {
 		e, known := r.Entry(subjects[i].Target)
 		if !known { // the observer is about to apply the plan
-			e = Entry{Target: subjects[i].Target, Extended: subjects[i].Extended}
+			e = Entry{Target: subjects[i].Target}
 		}
 		if !e.Reason.blind() || e.Reason == ReasonOwnNetwork {
-			e = Entry{Target: e.Target, Health: routing.Down, Reason: ReasonTimeoutConnect, Extended: e.Extended}
+			e = Entry{Target: e.Target, Health: routing.Down, Reason: ReasonTimeoutConnect}
 		}
 		out.Entries = append(out.Entries, e)
 	}

@@ -50,7 +50,7 @@ func New(o Options) (*Node, error) {
 	b, err := base.New(base.Process{
 		Config: o.Config, Version: o.Version, System: o.Test.System, Log: o.Logger, Registry: o.Registry,
 		ReadDocument: o.Test.ReadDocument, OpenDriver: o.Test.OpenDriver,
-	}, o.Test.Features)
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -6,7 +6,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/configs/nodefile"
 	"meridian/internal/autoscale/driver"
@@ -40,7 +39,6 @@ type TestOptions struct {
 	ReadDocument func(path string) (*configs.Bundle, error)                 // defaults to configs.LoadBundle
 
 	Published func(prev, next *snapshot.Live) // if not nil, called after each publish, before the components
-	Features  []intent.Feature                // if not nil, registered instead of those of this build
 	Notices   notify.Timing                   // defaults to notify.DefaultTiming
 	System    *base.System                    // defaults to the real network and file events
 }

@@ -100,16 +100,15 @@ type ClusterAuditEntry struct {
 // The states of an AuditNode.
 // A node is gone if it has left the cluster or was removed. Its copied entries are still listed.
 const (
-	AuditNodeReachable    = "reachable"
-	AuditNodeUnreachable  = "unreachable"
-	AuditNodeOlderRelease = "olderRelease"
-	AuditNodeGone         = "gone"
+	AuditNodeReachable   = "reachable"
+	AuditNodeUnreachable = "unreachable"
+	AuditNodeGone        = "gone"
 )
 
 // AuditNode describes the audit logs of a current or former node.
 type AuditNode struct {
 	Name   string           `json:"name"`
-	State  string           `json:"state" enum:"reachable,unreachable,olderRelease,gone"`
+	State  string           `json:"state" enum:"reachable,unreachable,gone"`
 	Chains List[AuditChain] `json:"chains" nullable:"false" doc:"Oldest first. A rebuilt node starts a new chain"`
 }
 

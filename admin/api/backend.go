@@ -33,7 +33,7 @@ type BackendState struct {
 	Lookup    string               `json:"lookup,omitempty" doc:"Error of the last DNS lookup"`
 	Addresses List[BackendAddress] `json:"addresses" nullable:"false"`
 
-	Recent   *AttemptCounts       `json:"recent,omitempty" doc:"Attempts in about the last minute. Absent if the gateway runs an earlier release"`
+	Recent   *AttemptCounts       `json:"recent,omitempty" doc:"Attempts in about the last minute"`
 	Total    *AttemptCounts       `json:"total,omitempty" doc:"Attempts since the gateway started"`
 	Outliers List[BackendOutlier] `json:"outliers,omitempty" nullable:"false" doc:"Pools in which the backend is clearly worse than the equally preferred members"`
 }

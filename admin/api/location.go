@@ -90,7 +90,6 @@ type Arrivals struct {
 	Text       string       `json:"text" doc:"Whether it is safe to stop, and if not, why" example:"not yet safe to stop: open at its gateways: 2 WebSockets"`
 	Unknown    List[string] `json:"unknown,omitempty" nullable:"false" doc:"Nodes that did not respond, so that their counts are missing"`
 
-	Open     *OpenTraffic         `json:"open,omitempty" doc:"Open at the location's gateways, except those in unknown and outdated. Absent if they are not Meridian gateways"`
+	Open     *OpenTraffic         `json:"open,omitempty" doc:"Open at the location's gateways, except those in unknown. Absent if they are not Meridian gateways"`
 	Backends List[BackendTraffic] `json:"backends,omitempty" nullable:"false" doc:"While the location is disabled: its backends that other gateways have open or have used in the last 10 minutes"`
-	Outdated List[string]         `json:"outdated,omitempty" nullable:"false" doc:"Nodes that run an older version, which does not report open traffic"`
 }

@@ -89,7 +89,7 @@ type RequestMember struct {
 	Breaker    Breaker `json:"breaker"`
 	Pods       []Pod   `json:"pods,omitempty" doc:"Pods that share the traffic, if the backend is a Kubernetes Service"`
 
-	Recent  *AttemptCounts `json:"recent,omitempty" doc:"Attempts in about the last minute. Absent if the gateway runs an earlier release"`
+	Recent  *AttemptCounts `json:"recent,omitempty" doc:"Attempts in about the last minute"`
 	Outlier string         `json:"outlier,omitempty" doc:"Evidence that the member is clearly worse than the equally preferred members"`
 }
 

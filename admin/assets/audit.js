@@ -14,7 +14,6 @@ const outcomes = { done: "good", refused: "warn", failed: "bad" };
 const states = {
   reachable: ["good", "reachable"],
   unreachable: ["warn", "unreachable"],
-  olderRelease: ["warn", "older release"],
   gone: ["off", "gone"],
 };
 

@@ -47,7 +47,7 @@ type Node struct {
 	State       NodeState   `json:"state"`
 	Plan        PlanVersion `json:"plan"` // the node's active plan
 
-	// PrefersHTTP1 is true if the gateway's TLS listener prefers HTTP/1.1. Earlier releases prefer HTTP/2.
+	// PrefersHTTP1 is true if the gateway's TLS listener prefers HTTP/1.1.
 	PrefersHTTP1 bool `json:"prefersHTTP1,omitempty"`
 
 	// LoadBalancer is the host:port through which nodes on other networks reach this one.
@@ -58,18 +58,18 @@ type Node struct {
 	GatewayHost string `json:"gatewayHost,omitempty"`
 	// LoadBalanced is true if the advertised gateway address belongs to a load balancer.
 	LoadBalanced bool `json:"loadBalanced,omitempty"`
-	// NoBackend is true if the node has a gateway without gateway.backend. Earlier releases do not set it.
+	// NoBackend is true if the node has a gateway without gateway.backend.
 	NoBackend bool `json:"noBackend,omitempty"`
 
-	// Features lists the node's capabilities. Nodes of earlier releases leave it empty.
-	Features []Feature `json:"features,omitempty"`
+	// Features is the result of the function Features.
+	Features []string `json:"features,omitempty"`
 
 	// GeoBuiltIn names the IP geolocation table built into the node. Earlier releases leave it
 	// empty and use the country table.
 	GeoBuiltIn string `json:"geoBuiltIn,omitempty"`
 
 	// Moved is when the node last started with another name, location or address than before. It
-	// is zero if that has never happened, and for earlier releases.
+	// is zero if that has never happened.
 	Moved Time `json:"moved,omitempty"`
 	// Renamed is when the node took its name, if it first registered with another one.
 	Renamed Time `json:"renamed,omitempty"`

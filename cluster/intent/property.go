@@ -47,8 +47,7 @@ const (
 	RemovedUnits Property = "removedUnits"
 
 	// DisableLocation and ShedLocation are like DisableGateway and Shed, but affect a location for
-	// only one profile. They are separate properties because earlier releases reject DisableGateway
-	// and Shed on a ProfileLocationObject.
+	// only one profile.
 	DisableLocation Property = "disableLocation"
 	ShedLocation    Property = "shedLocation"
 )
@@ -61,7 +60,7 @@ const (
 )
 
 // CloseConnectionsDetail makes gateways close their open connections to a disabled backend. It goes
-// in the Detail field of the BackendStatus override. Earlier releases ignore it.
+// in the Detail field of the BackendStatus override.
 // It can be added to a backend that is already disabled, so that clients first get time to finish.
 const CloseConnectionsDetail = `{"closeConnections":true}`
 

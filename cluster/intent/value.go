@@ -55,8 +55,7 @@ func (o Object) ProfileLocation() (profile, location string, ok bool) {
 	return strings.Cut(o.Name(), "/")
 }
 
-// ProfileSteeringObject returns the Object for the automatic steering of one profile. It differs
-// from ProfileObject, because releases up to 0.4.0 read every override of that as a ProfileStatus.
+// ProfileSteeringObject returns the Object for the automatic steering of one profile.
 func ProfileSteeringObject(profile string) Object { return object(profileSteeringKind, profile) }
 
 // ProfileSteering is the inverse of ProfileSteeringObject. ok is false for other objects.
@@ -241,7 +240,7 @@ type Value struct {
 
 	// Over records which permanent (Standing) overrides a node knew of when it wrote this timed
 	// override. If the node had missed a more restrictive one, the timed override is ignored. Over
-	// is nil in other layers and in values from older releases, which disables the check.
+	// is nil in other layers and in values that older releases stored, which disables the check.
 	Over Seen `json:"over,omitzero"`
 }
 

@@ -196,8 +196,8 @@ func writeOpenTraffic(w io.Writer, a *api.Arrivals) {
 	if a.Open != nil {
 		fmt.Fprintf(w, "open at its gateways: %s\n", a.Open)
 	}
-	if missing := slices.Concat(a.Unknown, a.Outdated); len(missing) > 0 {
-		output.Line(w, "not counted: %s", strings.Join(missing, ", "))
+	if len(a.Unknown) > 0 {
+		output.Line(w, "not counted: %s", strings.Join(a.Unknown, ", "))
 	}
 	if len(a.Backends) == 0 {
 		return

@@ -51,7 +51,7 @@ func TestRepeatedActivationThatTimesOut(t *testing.T) {
 func TestDisabledLocationOutput(t *testing.T) {
 	var out strings.Builder
 	writeLocation(&out, &api.Location{ID: "westeurope", Arrivals: &api.Arrivals{
-		Open: &api.OpenTraffic{WebSockets: 2, UDPSessions: 1}, Outdated: []string{"jp-1"},
+		Open: &api.OpenTraffic{WebSockets: 2, UDPSessions: 1}, Unknown: []string{"jp-1"},
 		Backends: []api.BackendTraffic{{Backend: "db", Node: "us-1", Location: "westus2", Open: api.OpenTraffic{TCPConnections: 3}}},
 	}})
 	writeBackends(&out, &api.Backends{Backends: []api.Backend{{Name: "db", Region: "westeurope", LocationState: "disabled"}}})

@@ -245,33 +245,23 @@ func TestLoginBehindTrustedProxy(t *testing.T) {
 	}
 }
 
-// TestLoginWithOlderPeers checks both directions of a relay with a node that cannot pin
-// connections.
-func TestLoginWithOlderPeers(t *testing.T) {
+// TestRelayedLoginHeaders checks that a relayed login is pinned only if the peer names the client connection.
+func TestRelayedLoginHeaders(t *testing.T) {
+	const relay = "hops=1&id=a&client=192.0.2.1:1&scheme=http&ttl=1"
 	server, b, target := loginPool(t, false)
-	current := acceptRelays(t, gateway.Options{Local: forwardTo(target), Unpin: b.Unpin})
-	old := serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Header["Meridian-Relay"] == nil {
-			w.Header().Set("Meridian-Reason", "bad_relay_field")
-			w.WriteHeader(http.StatusBadRequest)
-		}
-	})).Listener.Addr().String()
-	newVisitor(t, relayTo(t, old), false).expect("503 503 Service Unavailable: relay_unavailable", "Authorization", "NTLM hello")
-
-	oldPeer := newVisitor(t, "http://"+current, false)
+	peer := newVisitor(t, "http://"+acceptRelays(t, gateway.Options{Local: forwardTo(target), Unpin: b.Unpin}), false)
 	for range 8 {
 		for _, token := range []string{"hello", "alice"} {
-			oldPeer.expect("401", "Meridian-Relay", "hops=1&id=a&client=192.0.2.1:1&scheme=http&ttl=1", "Authorization", "NTLM "+token)
+			peer.expect("401", "Meridian-Relay", relay, "Authorization", "NTLM "+token)
 		}
 	}
 	if n := server.loggedIn.Load(); n != 0 {
 		t.Errorf("%d connections of unknown clients were reused", n)
 	}
 
-	alice := newVisitor(t, relayTo(t, old, current), false)
-	alice.expect("401", "Authorization", "NTLM hello")
-	alice.expect("200 alice", "Authorization", "NTLM alice")
-	alice.expect("200 alice")
+	// Release 0.6.0 uses another header.
+	peer.expect("401", "Meridian-Relay-Login", relay+"&conn=1", "Authorization", "NTLM hello")
+	peer.expect("200 alice", "Meridian-Relay-Login", relay+"&conn=1&pinned=1", "Authorization", "NTLM alice")
 }
 
 // TestWebSocketHeaderSpelling uses a device and a client that compare header names exactly.

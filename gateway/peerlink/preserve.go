@@ -29,7 +29,7 @@ func sendVerbatim(r *http.Request, name string) {
 	r.Header[strings.ToLower(name)], r.Header[name] = r.Header[name], nil
 }
 
-// Parameters of the relay header for the changes that preserve cannot prevent. Older releases ignore them.
+// Parameters of the relay header for the changes that preserve cannot prevent.
 const (
 	paramNoHost         = "&nohost=1"         // HTTP/1.1 requires a Host header
 	paramNoCacheControl = "&nocachecontrol=1" // HTTP/1.1 servers derive Cache-Control from Pragma
@@ -74,7 +74,6 @@ const headerNoCacheControl = "Meridian-No-Cache-Control"
 func PreserveResponse(h http.Header) {
 	if h["Pragma"] != nil && h["Cache-Control"] == nil {
 		h[headerNoCacheControl] = []string{"1"}
-		h["Connection"] = []string{"Cache-Control, " + headerNoCacheControl} // for older peers; "close" can replace it
 	}
 }
 

@@ -20,9 +20,8 @@ func (o *tokenCheck) acceptsAnyTenant() bool {
 	return o.entra != nil || len(o.issuers.terms) == 0 && (len(o.audiences.terms) > 0 || o.restrictsClaim("aud"))
 }
 
-// leavesTenantsOpen reports whether the policy would accept every tenant without saying so. Such a
-// policy accepted no tenant up to release 0.3.0. The way to say so is a required claim, because
-// older nodes accept that too.
+// leavesTenantsOpen reports whether the policy would accept every tenant without saying so. The way
+// to say so is a required claim.
 func (o *tokenCheck) leavesTenantsOpen() bool {
 	saysAny := func(c requiredClaim) bool { return c.name.constant() == "tid" && c.match.constant() == "any" }
 	return o.entra == nil && o.acceptsAnyTenant() &&
@@ -38,7 +37,7 @@ func (o *tokenCheck) warnOfOpenTenants(c *compiler) {
 			strings.Contains(text, "/organizations/v2.0/")
 		if isMultiTenant && o.leavesTenantsOpen() {
 			c.warn(t.src, t.at, "with this multi-tenant discovery document, <validate-jwt> "+
-				"accepts tokens from every tenant, while release 0.3.0 accepted none; %s", TenantAdvice)
+				"accepts tokens from every tenant; %s", TenantAdvice)
 		}
 	}
 }

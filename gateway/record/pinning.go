@@ -7,7 +7,7 @@ import (
 )
 
 // ConnID identifies a client connection in the cluster. The zero value means that the
-// connection is unknown, as for a request that a node of an older release has relayed.
+// connection is unknown.
 type ConnID struct {
 	Node   string // node that the client is connected to; empty for this node
 	Number uint64 // random, and never 0

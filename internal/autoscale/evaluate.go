@@ -210,9 +210,6 @@ func (e *evaluation) applyRule(s *ruleReading, n int, why string) Decision {
 }
 
 // scaleTo returns a decision to scale to n units, without restarting the cooldown.
-//
-// Do not reword the phrases ": that is the m" and " is missing, as " in the reason text. Package
-// node/decide/scaling matches on them, including in older releases.
 func (e *evaluation) scaleTo(n int, why string) Decision {
 	return Decision{Units: n, Why: fmt.Sprintf("from %d to %s: %s", e.Units, units(n), why), State: e.State}
 }

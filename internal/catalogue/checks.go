@@ -29,7 +29,6 @@ const (
 	CheckRemainingHealth = "remainingHealth"
 	CheckBlockingSignal  = "blockingSignal"
 	CheckBlockedWindow   = "blockedWindow"
-	CheckNodeVersion     = "nodeVersion"
 	CheckDetection       = "detection"
 	CheckFailover        = "failover"
 	CheckMeasurable      = "measurable"
@@ -138,7 +137,6 @@ func Checks() []Check {
 		},
 		{Name: CheckBlockingSignal, Scope: OfDrill, Finds: "a [signal](#aborting-automatically) is not good"},
 		{Name: CheckBlockedWindow, Scope: OfDrill, Finds: "the drill overlaps a blocked period"},
-		{Name: CheckNodeVersion, Scope: OfDrill, Finds: "a node's release does not support the drill"},
 		{
 			Name: CheckDetection, Scope: OfDrill,
 			Finds: "health checks might not detect an outage, for example because automatic failover is paused",

@@ -26,7 +26,6 @@ const (
 	LocationLost        = "location_lost"
 	TargetDown          = "target_down"
 	AddressDown         = "address_down"
-	CheckConflict       = "check_conflict"
 	CheckNeverPassed    = "check_never_passed"
 	TargetUnchecked     = "target_unchecked"
 	DownUnconfirmed     = "down_unconfirmed"
@@ -178,9 +177,8 @@ const (
 	GeoTableDiffers          = "geo_table_differs"
 	LocationNeverChosen      = "location_never_chosen"
 	LatencyTableDiffers      = "latency_table_differs"
-	LatencyUnsupported       = "latency_unsupported"
 	LatencyNotMeasured       = "latency_not_measured"
 	BeaconCertificateMissing = "beacon_certificate_missing"
 )
 
-const problemCount = 171
+const problemCount = 169

@@ -122,12 +122,6 @@ func problems() [problemCount]Problem {
 				"Run `meridian health probe TARGET`.",
 		},
 		{
-			Code: CheckConflict, Severity: Warning, Kind: Health, Scope: OwnNode,
-			Advice: "A profile's `monitorConfig`, which older nodes ignore, disagrees with the health " +
-				"of a gateway or has not been probed yet. Correct or remove it before you " +
-				"[upgrade](../operate/upgrading.md#from-030-or-earlier) another node.",
-		},
-		{
 			Code: CheckNeverPassed, Severity: Warning, Kind: Health, Shared: true,
 			Advice: "Failover is off, because a health check [has never passed]" +
 				"(../dns/health.md#a-check-that-has-never-passed). Change the key that the message names.",
@@ -304,8 +298,7 @@ func problems() [problemCount]Problem {
 		{
 			Code: SteeringStopped, Severity: Info, Kind: Steering,
 			Advice: "An operator has [stopped steering](../operate/runbooks.md#automatic-steering-is-making-things-worse) for " +
-				"one profile or for all. The text names the nodes whose release ignores that. Resume it with " +
-				"`meridian steering resume [PROFILE]`.",
+				"one profile or for all. Resume it with `meridian steering resume [PROFILE]`.",
 		},
 		{
 			Code: SteeringUnavailable, Severity: Info, Kind: Steering, Scope: OwnNode, FromSilence: true,
@@ -458,7 +451,7 @@ func problems() [problemCount]Problem {
 		{
 			Code: PlanOutdated, Severity: Warning, Kind: Plans,
 			Advice: "A node has not applied the newest plan, and does not [stand aside](../dns/health.md#readiness) " +
-				"because no node can replace it or it runs an older release.",
+				"because no node can replace it.",
 		},
 		{
 			Code: PlanCrashed, Severity: Warning, Kind: Plans, Scope: OwnNode,
@@ -840,11 +833,6 @@ func problems() [problemCount]Problem {
 			Code: LatencyTableDiffers, Severity: Warning, Kind: Clients,
 			Advice: "A name server has had an outdated [learned table](../dns/latency.md#the-learned-table) for a " +
 				"minute. Check that it can reach the stream ports of the other nodes.",
-		},
-		{
-			Code: LatencyUnsupported, Severity: Warning, Kind: Clients,
-			Advice: "`geo.learn` is `apply`, but a name server runs a release that ignores learned latency. Upgrade " +
-				"it.",
 		},
 		{
 			Code: LatencyNotMeasured, Severity: Info, Kind: Clients,

@@ -45,7 +45,7 @@ type Servers struct {
 	// without the keys.
 	ForeignTTL time.Duration `json:"foreignTTL,omitempty"`
 	// Unchecked describes those that could not be queried, which also postpones every step. They
-	// are not in Behind, because all releases report that as a fault.
+	// are not in Behind, because that is reported as a fault.
 	Unchecked []string `json:"unchecked,omitempty"`
 }
 

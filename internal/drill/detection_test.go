@@ -48,7 +48,6 @@ func TestOutagePrecheck(t *testing.T) {
 		want  string // in the refusal; empty if there is none
 	}{
 		{"ready", false, func(*OutageInput) {}, ""},
-		{"old node", true, func(o *OutageInput) { o.Unsupported = []string{"eu-1"} }, "release running on eu-1"},
 		{"not probed", true, func(o *OutageInput) { o.Monitors = nil }, "cannot be detected"},
 		{"no prober", true, func(o *OutageInput) { o.Probing = false }, "probe role"},
 		{"paused", false, func(o *OutageInput) { o.Frozen = true }, "failover is paused"},

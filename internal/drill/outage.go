@@ -8,8 +8,6 @@ import (
 
 // OutageInput is the input of the prechecks that apply only to outage mode.
 type OutageInput struct {
-	// Unsupported lists the nodes whose release does not support outage mode.
-	Unsupported []string
 	// Monitors holds the health check settings of the profiles that depend on the location.
 	Monitors []Monitor
 	// Probing is true if any node runs health checks.
@@ -25,17 +23,12 @@ type OutageInput struct {
 	ProbedFromOutside bool
 }
 
-// outage checks that every node can simulate the outage and that health checks can
-// detect it.
+// outage checks that health checks can detect the outage.
 func (c *prechecker) outage() {
 	if c.Spec.Mode != Outage {
 		return
 	}
 	o, name := &c.Outage, c.drilled.Name.Label()
-	if len(o.Unsupported) > 0 {
-		c.refuse(false, catalogue.CheckNodeVersion, "outage mode is not supported by the release running on %s; upgrade all nodes first, or use loss mode",
-			strings.Join(o.Unsupported, ", "))
-	}
 	if len(o.Monitors) == 0 && c.Spec.Profile != "" {
 		c.refuse(false, catalogue.CheckDetection, "profile %s has no health check of its own in %s, so its probes cannot fail without moving other profiles; "+
 			"use loss mode, or give its endpoint there a monitorConfig", c.Spec.Profile, name)

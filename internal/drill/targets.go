@@ -29,11 +29,6 @@ func (h Hypothesis) countsRequests() bool {
 	return h.MaxErrorRate != nil || h.MaxErrors != nil || h.MaxShiftSeconds != nil || h.MaxP99Millis != nil
 }
 
-// HasTimes reports whether there is a limit on the detection, DNS or recovery time.
-func (h Hypothesis) HasTimes() bool {
-	return h.MaxDetectionSeconds != nil || h.MaxDNSSeconds != nil || h.MaxRecoverySeconds != nil
-}
-
 // detected returns when every node had detected the outage for every profile.
 func (r *Report) detected() Moment {
 	if stayed := r.stayedText(); stayed != "" && r.Spec.For < r.Detection.ExpectedMax {

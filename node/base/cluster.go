@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"time"
 
-	"meridian/cluster/intent"
 	"meridian/node/base/clocks"
 	"meridian/node/base/history"
 	"meridian/node/base/jwtkeys"
@@ -43,7 +42,7 @@ type Cluster struct {
 	OnJoin lifecycle.Hooks[func(context.Context)]
 }
 
-func newCluster(b *Stage, features []intent.Feature) (Cluster, error) {
+func newCluster(b *Stage) (Cluster, error) {
 	c := b.Config
 	o := replica.Options{
 		Name: c.Name, Location: c.Location, Group: b.Group, State: b.Files, Startup: b.Startup, Logger: b.Log,
@@ -63,9 +62,6 @@ func newCluster(b *Stage, features []intent.Feature) (Cluster, error) {
 		Self: b.Describe(), Cluster: c.Cluster,
 		Records: records, Registrations: registrations, Reports: reports, Overrides: overrides,
 		Group: b.Group, Startup: b.Startup, Logger: b.Log, Random: b.System.Random("gossip"),
-	}
-	if features != nil {
-		m.Self.Features = features
 	}
 	nodes := members.New(m)
 	var relays *startup.LateListener

@@ -52,9 +52,8 @@ type Stage struct {
 	Audit    func(api.AuditEntry) error // writes to AuditLog; nil if there is none
 }
 
-// New opens the data directory and builds the stage. Unless features is nil, the node registers them
-// instead of those of this build.
-func New(p Process, features []intent.Feature) (b *Stage, err error) {
+// New opens the data directory and builds the stage.
+func New(p Process) (b *Stage, err error) {
 	b = &Stage{Process: p, PlanText: &PlanText{}, Problems: &problems.List{}}
 	b.Redactor = redact.New(b.PlanText.isPublic)
 	b.Log = slog.New(b.Redactor.Handler(p.Log.Handler()))
@@ -76,7 +75,7 @@ func New(p Process, features []intent.Feature) (b *Stage, err error) {
 	if err := b.openAudit(); err != nil {
 		return nil, b.Abort(err)
 	}
-	if b.Cluster, err = newCluster(b, features); err != nil {
+	if b.Cluster, err = newCluster(b); err != nil {
 		return nil, b.Abort(err)
 	}
 	return b, nil

@@ -95,7 +95,7 @@ func (c latencyCluster) Nodes() []latency.Node {
 		report := reports[r.ID]
 		nodes = append(nodes, latency.Node{
 			ID: r.ID, Name: r.Name, Location: r.Place, NameServer: r.Has(intent.RoleDNS),
-			Supported: r.Supports(intent.FeatureLearnedLatency), Leaving: r.State != intent.Active,
+			Leaving:   r.State != intent.Active,
 			Reachable: report.InContact(time.Now()), Latency: report.Latency,
 		})
 	}

@@ -40,7 +40,7 @@ func (e evidence) timelineMembers() []timeline.Member {
 		if p.Name != e.base.Config.Name {
 			out = append(out, timeline.Member{
 				Name: p.Name, Location: string(p.Place), Unreachable: !reachable[p.Name],
-				NoHistory: !p.Supports(intent.FeatureHistory), Silent: e.silentSince(reports[p.ID]),
+				Silent: e.silentSince(reports[p.ID]),
 			})
 		}
 	}
@@ -116,11 +116,6 @@ func (e evidence) auditNodeStates() map[string]string {
 	}
 	for _, p := range e.base.Members.Reachable() {
 		states[p.Name] = api.AuditNodeReachable
-	}
-	for _, p := range e.base.Members.Registered() {
-		if !p.Supports(intent.FeatureAuditCopies) {
-			states[p.Name] = api.AuditNodeOlderRelease
-		}
 	}
 	states[e.base.Config.Name] = api.AuditNodeReachable
 	return states

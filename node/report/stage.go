@@ -68,7 +68,7 @@ func New(
 	return &Stage{
 		Notifier: notifier, Timeline: events, causes: finder, tracker: tracker, audit: copies,
 		Incidents: incident.NewReader(incident.ReaderOptions{
-			Refresh: b.HistoryPeers.Refresh, Events: events.Query, Nodes: b.Members.Others, Live: st.Publisher.Load,
+			Refresh: b.HistoryPeers.Refresh, Events: events.Query, Live: st.Publisher.Load,
 		}),
 	}, err
 }

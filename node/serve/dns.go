@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"meridian/admin/api"
-	"meridian/cluster/intent"
 	"meridian/node/base"
 	"meridian/node/base/lifecycle"
 	"meridian/node/base/members/nodereport"
@@ -28,7 +27,6 @@ func newDNS(b *base.Stage, st *state.Stage, d *declare.Stage, o *observe.Stage, 
 		UnknownLabel: o.Beacon.Lookup, LeftToOthers: o.Reach.LeftToOthers, CAAIdentity: certs.CAAIdentity,
 		NoSockets: b.System.NoDNSSockets, Random: b.System.Random("dns"),
 		Group: b.Group, State: b.Files, Startup: b.Startup, Logger: b.Log, Registerer: b.Registry,
-		AvoidAliases: func() bool { return !b.Members.AllSupport(intent.FeatureEmptyAliases) },
 	})
 	st.Inputs.Swap = s.Publish
 	// A name server that only lacks a signing key already refuses that zone.

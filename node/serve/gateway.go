@@ -13,7 +13,6 @@ import (
 	"meridian/gateway/stats"
 	"meridian/node/base"
 	"meridian/node/base/lifecycle"
-	"meridian/node/base/members"
 	"meridian/node/base/members/nodereport"
 	"meridian/node/decide"
 	"meridian/node/declare"
@@ -101,7 +100,6 @@ func newAPIs(
 		Event: st.Journal.Event, Record: st.Journal.Record, Redactor: b.Redactor, Random: b.System.Random("backends"),
 		Group: b.Group, State: b.Files, Startup: b.Startup, Logger: b.Log, Registerer: b.Registry,
 		Incomplete:     func() bool { return o.Readiness.State().Incomplete },
-		HasOldNodes:    func() bool { return slices.ContainsFunc(b.Members.Others(), members.Registration.IsOld) },
 		PipelineConfig: func(s *configs.Service) pipeline.Config { return snapshot.PipelineOf(s, c) },
 	})
 	b.Group.OnStartOrFail(lifecycle.Open, s.Open)

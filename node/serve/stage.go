@@ -129,7 +129,6 @@ func newRoster(b *base.Stage, st *state.Stage, d *declare.Stage, o *observe.Stag
 			r.Update()
 		}
 		r.FindCrashed(now)
-		r.FindOldNodes(now)
 	})
 	return r
 }

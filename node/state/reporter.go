@@ -73,7 +73,7 @@ func (r *Reporter) Send() {
 	b, id := r.base, string(r.base.Members.ID())
 	next, l := redact.Value(b.Redactor, r.Build()), r.publisher.Load()
 	autoscaled := l != nil && l.Service.Autoscale[b.Config.Location] != nil
-	if next.Repeats(r.last, autoscaled) && b.Members.CanRenew() && b.Reports.Ledger.Renew(id) {
+	if next.Repeats(r.last, autoscaled) && b.Reports.Ledger.Renew(id) {
 		return
 	}
 	body, err := json.Marshal(next)

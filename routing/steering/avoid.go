@@ -64,7 +64,7 @@ func (s *service) detect(in *Input, elapsed time.Duration, last *Decisions) {
 			st.ShedFailures, st.avoidance = 0, avoidance{usual: st.arrived}
 			continue
 		}
-		// The move has had no trial. Nodes would follow it when steering resumes, and those of 0.4.0 even before.
+		// The move has had no trial. Nodes would follow it when steering resumes.
 		if !s.applies() {
 			st.Relay, st.ShedFailures = 0, 0
 			continue

@@ -68,19 +68,14 @@ func (b *balancer) restore(d *Decisions) {
 	}
 }
 
-// revise returns the cutoffs in force, after dropping those that no longer move a client. It replaces
-// the decisions of 0.4.0, which have no cutoffs.
+// revise returns the cutoffs in force, after dropping those that no longer move a client.
 func (b *balancer) revise(clients []Client, capacity rates) cutoffs {
 	current := make(cutoffs, len(b.shed))
 	for at, s := range b.shed {
 		current[at] = s.cutoff
 	}
 	var revised cutoffs
-	switch {
-	case len(current) == 0:
-	case slices.Contains(slices.Collect(maps.Values(current)), 0):
-		revised = Solve(clients, capacity, targetLevel)
-	default:
+	if len(current) > 0 {
 		s := newSolver(clients, capacity, targetLevel)
 		s.reset(current, anyCutoff)
 		revised = s.cutoffs()

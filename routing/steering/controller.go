@@ -75,7 +75,7 @@ func NewController(now time.Time, earlier *Decisions) *Controller {
 			}
 		}
 		for at, m := range p.Moves {
-			s.restore(now, at, m, p.SlowAfterAt(at))
+			s.restore(now, at, m, p.SlowAfterIn[at])
 		}
 	}
 	return c
@@ -87,7 +87,7 @@ func (c *Controller) Inherit(now time.Time, other *Decisions) {
 	for name, p := range other.Profiles {
 		for at, m := range p.Moves {
 			if s := c.service(name, now); m.inEffect() && !s.site(at).inEffect() && s.site(at).Phase != outlier.Undone {
-				s.restore(now, at, m, p.SlowAfterAt(at))
+				s.restore(now, at, m, p.SlowAfterIn[at])
 			}
 		}
 	}
@@ -229,7 +229,6 @@ func (s *service) decisions(now time.Time) Profile {
 	p := Profile{SlowAfterIn: make(map[routing.LocationName]time.Duration, len(s.sites)), Demand: s.demand.summary()}
 	for at, st := range s.sites {
 		p.SlowAfterIn[at] = s.detector.SlowAfter(string(at))
-		p.SlowAfter = max(p.SlowAfter, p.SlowAfterIn[at])
 		if excluded := s.detector.Excluded(string(at)); excluded != nil {
 			if p.Excluded == nil {
 				p.Excluded = map[routing.LocationName][]string{}

@@ -434,12 +434,6 @@ func TestSheddingSurvivesInterruptions(t *testing.T) {
 	for name, interrupt := range map[string]func(*loop){
 		"a gap in the measurements": silence(1),
 		"a partition":               silence(30),
-		"a takeover from 0.4.0": func(l *loop) {
-			a, m := l.decisions.Locations["a"], l.move("www", "a")
-			a.Cutoff, m.Cutoff = 0, 0
-			l.decisions.Locations["a"], l.decisions.Profiles["www"].Moves["a"] = a, m
-			l.controller = NewController(l.Now, l.decisions)
-		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := newLoop(testService("www", routing.SteeringApply, 150, 40))

@@ -32,16 +32,14 @@ type Location struct {
 	// Shed is the share of clients that DNS sends elsewhere to reduce the load, from 0 (none) to
 	// routing.Slots (all).
 	Shed uint16 `json:"shed,omitempty"`
-	// Cutoff selects these clients. See maxCutoff. It is 0 in the decisions of 0.4.0.
+	// Cutoff selects these clients. See maxCutoff.
 	Cutoff uint16 `json:"cutoff,omitempty"`
 }
 
 // Profile holds the decisions for one profile.
 type Profile struct {
-	// SlowAfterIn holds the duration above which a request counts as slow in each location. SlowAfter is
-	// the longest of those, for the gateways of 0.4.0.
+	// SlowAfterIn holds the duration above which a request counts as slow in each location.
 	SlowAfterIn map[routing.LocationName]time.Duration `json:"slowAfterIn,omitempty"`
-	SlowAfter   time.Duration                          `json:"slowAfter,omitempty"`
 	// Excluded lists the locations that must not get the requests that move away from another.
 	Excluded map[routing.LocationName][]string `json:"excluded,omitempty"`
 	// Moves says how much traffic to move away from each location that has a detected problem.
@@ -55,14 +53,6 @@ type Profile struct {
 	// Failed is the recent error rate of each location in Moves that has received requests. The
 	// caller of Controller.Step fills it in.
 	Failed map[routing.LocationName]float64 `json:"failed,omitempty"`
-}
-
-// SlowAfterAt returns the duration above which a request counts as slow in a location, or 0 if it is unknown.
-func (p Profile) SlowAfterAt(at routing.LocationName) time.Duration {
-	if p.SlowAfterIn == nil {
-		return p.SlowAfter
-	}
-	return p.SlowAfterIn[at]
 }
 
 // Move says how much of a profile's traffic to move away from one location. It takes effect only in

@@ -27,6 +27,7 @@ const (
 
 // region holds rates in requests per second.
 type region struct {
+	name            routing.LocationName
 	capacity        float64
 	others          []routing.LocationName // nearest first
 	usualSeconds    float64
@@ -49,7 +50,10 @@ func newRegions(d *deployment, random *rand.Rand) []region {
 		}
 		others := slices.Delete(slices.Clone(d.names), i, i+1)
 		slices.SortFunc(others, func(a, b routing.LocationName) int { return cmp.Compare(distance(a), distance(b)) })
-		out[i] = region{others: others, usualSeconds: medianSeconds * (0.7 + 0.6*random.Float64()), sent: make([]float64, len(out)), avoided: make([]float64, len(out))}
+		out[i] = region{
+			name: d.names[i], others: others, usualSeconds: medianSeconds * (0.7 + 0.6*random.Float64()),
+			sent: make([]float64, len(out)), avoided: make([]float64, len(out)),
+		}
 	}
 	return out
 }
@@ -142,7 +146,7 @@ func (s *simulation) measure(out *outlier.Sample, r *region, requests float64) {
 		return
 	}
 	var slow float64
-	if limit := s.decisions.Profiles[profile].SlowAfter; limit > 0 {
+	if limit := s.decisions.Profiles[profile].SlowAfterIn[r.name]; limit > 0 {
 		slow = math.Erfc(math.Log(limit.Seconds()/r.seconds)/latencySpread/math.Sqrt2) / 2
 	}
 	n, timed := requests/float64(len(out.Clients)), requests

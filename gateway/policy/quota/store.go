@@ -20,8 +20,7 @@ const (
 	numShards      = 64
 	sharesPerShard = MaxShares / numShards
 
-	// protectedLimit replaces the limit of a protected counter. Older releases store it and
-	// pass it on like any other limit.
+	// protectedLimit replaces the limit of a protected counter.
 	protectedLimit = 0
 )
 
@@ -173,7 +172,7 @@ func (s *Store) Used(id ID) int64 {
 	h := s.lock(id)
 	defer h.mu.Unlock()
 	c := h.counters[id.Protected(false)]
-	if c != nil && id.protected { // an older release may have created it
+	if c != nil && id.protected { // an older release may have saved it with a limit
 		c.limit = protectedLimit
 	}
 	return c.used()

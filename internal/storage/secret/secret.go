@@ -26,7 +26,7 @@ type Secret struct {
 	By      string    `json:"by"`     // the token, or "socket"
 	Author  string    `json:"author"` // the node that wrote it; the receiver compares it with the record's author
 	Deleted bool      `json:"deleted,omitempty"`
-	// Previous is the replaced value, encrypted as Version-1. Earlier releases ignore it.
+	// Previous is the replaced value, encrypted as Version-1.
 	Previous Box `json:"previous,omitzero"`
 }
 

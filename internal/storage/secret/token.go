@@ -61,10 +61,8 @@ type Limit struct {
 }
 
 // LimitTo restricts a new token, which must have its role and hash, to some profiles.
-//
-// Earlier releases ignore Limit. They must keep the record and require authentication, but
-// neither accept the token nor count it as an administrator's. So they see a viewer token
-// whose hash matches no text.
+// The stored record is that of a viewer token whose hash matches no text, so code that ignores
+// Limit grants nothing.
 func (t *Token) LimitTo(profiles, addresses []string) {
 	t.Limit = &Limit{Role: t.Role, Profiles: profiles, Addresses: addresses}
 	t.Role, t.Hash = Viewer, limitedHash(t.Hash)

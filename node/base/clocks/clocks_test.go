@@ -16,8 +16,8 @@ import (
 	"meridian/node/base/members/rpc"
 )
 
-// oldRelease is the offset of a fake node that does not know the call.
-const oldRelease = time.Duration(-1)
+// failing is the offset of a fake node that fails the call.
+const failing = time.Duration(-1)
 
 // fakeMembers has a node for each offset, named b, c and so on.
 type fakeMembers struct {
@@ -48,8 +48,8 @@ func (f *fakeMembers) Gossip() map[cluster.NodeID]cluster.Member {
 
 func (f *fakeMembers) Call(_ context.Context, to cluster.NodeID, _ string, _ []byte) ([]byte, error) {
 	ahead := f.ahead[to[0]-'b']
-	if ahead == oldRelease {
-		return nil, errors.New("unknown method")
+	if ahead == failing {
+		return nil, errors.New("connection refused")
 	}
 	return json.Marshal(drill.StampOf(time.Now().Add(ahead)))
 }
@@ -75,7 +75,7 @@ func TestClocks(t *testing.T) {
 	}{
 		{nil, "0s 0s", "", false, false},
 		{[]time.Duration{0, 0}, "0s 0s", "", false, false},
-		{[]time.Duration{oldRelease}, "0s 0s", "", false, false},
+		{[]time.Duration{failing}, "0s 0s", "", false, false},
 		{[]time.Duration{time.Minute}, "0s 1m0s", "info the clock of node a is 1m behind that of node b", false, false},
 		{[]time.Duration{5 * h}, "0s 5h0m0s", "warning the clock of node a is 5h behind that of node b", true, false},
 		{[]time.Duration{-5 * h}, "-5h0m0s 0s", "warning the clock of node b is 5h behind that of node a", false, true},

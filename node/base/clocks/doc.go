@@ -6,6 +6,5 @@
 // they are the same at both ends.
 //
 // Readings advance with the monotonic clock, so a step of this node's system clock shows
-// immediately, and the reading of a lost node remains usable. Releases before 0.5.0 do not
-// report their time, and are left out.
+// immediately, and the reading of a lost node remains usable.
 package clocks

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"meridian/cluster"
-	"meridian/cluster/intent"
 	"meridian/internal/storage/segmentlog"
 )
 
@@ -67,9 +66,9 @@ func (s *Store) bypassDisk() {
 // requestReceipts starts sending to a few nodes, and returns their links. It prefers other
 // locations, because a location can be lost as a whole.
 func (r *Replicator) requestReceipts(ctx context.Context, peers []cluster.NodeID, receipts chan<- error) []*link {
-	capable, remote := map[cluster.NodeID]bool{}, map[cluster.NodeID]bool{}
+	remote := map[cluster.NodeID]bool{}
 	for _, p := range r.peers.Reachable() {
-		capable[p.ID], remote[p.ID] = p.Supports(intent.FeatureAuditCopies), string(p.Place) != r.store.opts.Location
+		remote[p.ID] = string(p.Place) != r.store.opts.Location
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -80,7 +79,7 @@ func (r *Replicator) requestReceipts(ctx context.Context, peers []cluster.NodeID
 	latest := r.store.streams[Audit].latest
 	r.store.mu.Unlock()
 	r.distribute(peers)
-	peers = slices.DeleteFunc(peers, func(id cluster.NodeID) bool { return !capable[id] || r.links[id].late })
+	peers = slices.DeleteFunc(peers, func(id cluster.NodeID) bool { return r.links[id].late })
 	if slices.ContainsFunc(peers, func(id cluster.NodeID) bool { return remote[id] }) {
 		peers = slices.DeleteFunc(peers, func(id cluster.NodeID) bool { return !remote[id] })
 	}

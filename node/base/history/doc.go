@@ -10,5 +10,4 @@
 // and the response to a change waits briefly until another node has its record (deliver.go).
 //
 // Packages audit, timeline, incident and replay define the records, and answer questions from them.
-// Releases without a history ignore its directory, so it can stay in place after a downgrade.
 package history

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"meridian/cluster"
-	"meridian/cluster/intent"
 	"meridian/node/base/lifecycle"
 	"meridian/node/base/members"
 	"meridian/node/base/members/rpc"
@@ -32,9 +31,7 @@ func (n *testNode) NameOf(id cluster.NodeID) string { return string(id) }
 func (n *testNode) Reachable() (out []members.Registration) {
 	for id, other := range n.network {
 		if other != n {
-			var r members.Registration
-			r.ID, r.Features = id, intent.Features()
-			out = append(out, r)
+			out = append(out, members.Registration{ID: id})
 		}
 	}
 	return out

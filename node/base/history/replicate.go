@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"meridian/cluster"
-	"meridian/cluster/intent"
 	"meridian/internal/backoff"
 	"meridian/internal/random"
 	"meridian/internal/storage/segmentlog"
@@ -208,15 +207,13 @@ func (r *Replicator) Stop(ctx context.Context) error {
 	return nil
 }
 
-// reachable lists the reachable nodes that keep a history, in random order.
+// reachable lists the reachable nodes in random order.
 func (r *Replicator) reachable() (ids []cluster.NodeID) {
 	if !r.store.opts.Clustered {
 		return nil
 	}
 	for _, p := range r.peers.Reachable() {
-		if p.Supports(intent.FeatureHistory) {
-			ids = append(ids, p.ID)
-		}
+		ids = append(ids, p.ID)
 	}
 	random.Shuffle(r.store.opts.Random, ids)
 	return ids

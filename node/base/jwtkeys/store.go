@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"meridian/cluster"
-	"meridian/cluster/intent"
 	"meridian/gateway/policy/jwt"
 	"meridian/internal/catalogue"
 	"meridian/node/base/replica"
@@ -55,7 +54,7 @@ func New(s *replica.Set) *Store {
 			Kind: "jwtkeys", Parse: parse, Displaces: record.displaces, MaxKeys: 4096, MaxPerKey: 1,
 			Lifetime: func(r record) time.Duration { return lifetime - r.Delay },
 		},
-		Policy: replica.Policy{File: "jwt-keys", Feature: intent.FeatureJWTKeys},
+		Policy: replica.Policy{File: "jwt-keys"},
 	})}
 }
 

@@ -14,8 +14,6 @@ import (
 // A data directory that was copied looks like one that was moved, until the original turns out
 // to be running too. Of two running nodes with one identity, the one that has just moved is
 // the clone. It gives up the identity, and restarts as a new node.
-// A clone that runs release 0.4.0 or earlier keeps the identity, which the status reports as
-// identity_twice.
 
 // ErrCloned means that this node has given up its identity, because the node that its data
 // directory was copied from is running. It must be shut down and created again.

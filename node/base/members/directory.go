@@ -33,11 +33,6 @@ func (reg *Registry) Registered() []Registration {
 // be modified.
 func (reg *Registry) Known() []Registration { return reg.currentDirectory().known }
 
-// AllSupport reports whether all nodes that have not left have a feature.
-func (reg *Registry) AllSupport(f intent.Feature) bool {
-	return !slices.ContainsFunc(reg.currentDirectory().registered, func(r Registration) bool { return !r.Supports(f) })
-}
-
 // Voters returns the nodes that vote on health, with their locations. The result must not
 // be modified.
 func (reg *Registry) Voters() map[cluster.NodeID]routing.LocationName {

@@ -58,7 +58,6 @@ type View interface {
 	Voters() map[cluster.NodeID]routing.LocationName
 	Reports() map[cluster.NodeID]Report
 	RegisteredGateways() []configs.Gateway
-	CanRenew() bool
 
 	Connected() bool
 	Awareness() int

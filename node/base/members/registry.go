@@ -139,17 +139,3 @@ func (reg *Registry) otherNodes() (out []intent.Node) {
 	}
 	return out
 }
-
-// IsOld reports whether a node runs release 0.3.0 or earlier, which reads some settings differently.
-func (r Registration) IsOld() bool { return !r.Supports(intent.FeatureProfileLocations) }
-
-// IgnoringSteeringStop returns the names of the nodes that steer traffic even if an operator has
-// stopped it, because they run release 0.4.0. Earlier releases do not steer at all.
-func IgnoringSteeringStop(nodes []Registration) (names []string) {
-	for _, n := range nodes {
-		if n.State != intent.Left && n.Supports(intent.FeatureSteering) && !n.Supports(intent.FeatureSteeringStop) {
-			names = append(names, n.Name)
-		}
-	}
-	return names
-}

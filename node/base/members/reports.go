@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"meridian/cluster"
-	"meridian/cluster/intent"
 	"meridian/node/base/members/nodereport"
 	"meridian/node/base/replica"
 )
@@ -48,10 +47,6 @@ func (reg *Registry) Reports() map[cluster.NodeID]Report {
 	}
 	return out
 }
-
-// CanRenew reports whether all registered nodes accept renewals. Until they do, this node
-// has to write its probe results and its report every second.
-func (reg *Registry) CanRenew() bool { return reg.AllSupport(intent.FeatureRenewals) }
 
 // DeclareReports declares the table with the last report of each node.
 func DeclareReports(s *replica.Set) *replica.Table[nodereport.Report] {

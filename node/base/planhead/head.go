@@ -50,7 +50,7 @@ type Head struct {
 	Reason string         `json:"reason,omitempty"`
 	Source string         `json:"source"`
 
-	// Earlier releases do not write the following fields, and ignore them.
+	// Heads that earlier releases stored lack the following fields.
 
 	Parent   intent.PlanVersion `json:"parent,omitzero"`    // the plan that it replaced
 	Lineage  Spans              `json:"lineage,omitempty"`  // the plan and its ancestors

@@ -86,7 +86,7 @@ func (s *Set) spread(n int) []peer {
 // transferred once. Gossip continues if it runs out of time.
 func (s *Set) fetchLarge(ctx context.Context, nodes []peer) {
 	for _, p := range nodes[:min(len(nodes), maxSources)] {
-		_ = s.fetch(ctx, p, s.kinds(func(t *AnyTable) bool { return t.Large && t.heldBy(p) }))
+		_ = s.fetch(ctx, p, s.kinds(func(t *AnyTable) bool { return t.Large }))
 	}
 }
 

@@ -94,7 +94,7 @@ func refusal(err error) error {
 // another node is alive to store it. A suspected node does not count as alive.
 func (t *AnyTable) MustStore(bypass []string) bool {
 	return !slices.Contains(bypass, catalogue.CheckStored) &&
-		!slices.ContainsFunc(t.set.peers(), func(p peer) bool { return p.gossip.State == cluster.Alive && t.heldBy(p) })
+		!slices.ContainsFunc(t.set.peers(), func(p peer) bool { return p.gossip.State == cluster.Alive })
 }
 
 // NotStored returns the error for a change that must be stored but could not be

@@ -77,17 +77,10 @@ func (s *Set) fetchFrom(ctx context.Context, p peer) (complete bool, err error) 
 	call, cancel := context.WithTimeout(ctx, completeTimeout)
 	defer cancel()
 	complete, err = methodComplete.Call(call, s.network.Load().cluster.Call, p.id, rpc.None{})
-	if _, older := errors.AsType[*cluster.RemoteError](err); older {
-		complete, err = true, nil
-	}
 	if err != nil {
 		return false, err
 	}
-	// A node of an older release is no source for a table that other nodes have.
-	for _, t := range s.tables {
-		complete = complete && (t.heldBy(p) || t.DropWithAuthor || !slices.ContainsFunc(s.peers(), t.heldBy))
-	}
-	return complete, s.fetch(ctx, p, s.kinds(func(t *AnyTable) bool { return t.saver != nil && t.heldBy(p) }))
+	return complete, s.fetch(ctx, p, s.kinds(func(t *AnyTable) bool { return t.saver != nil }))
 }
 
 // fetch fetches tables from a node. It returns cluster.ErrRefused only if it got all of them.

@@ -33,7 +33,7 @@ func (t *AnyTable) send(messages [][]byte, change *api.Change) *Change {
 		nodes: map[cluster.NodeID]*progress{s.ID(): {name: s.o.Name, location: s.o.Location}},
 	}
 	for _, p := range s.peers() {
-		if !t.heldBy(p) || t.Role != "" && !p.Has(t.Role) {
+		if t.Role != "" && !p.Has(t.Role) {
 			continue
 		}
 		c.nodes[p.id] = &progress{name: p.Name, location: routing.LocationName(p.Location)}

@@ -42,8 +42,7 @@ func (t *AnyTable) CommitOwn(key string, body []byte) error {
 
 const (
 	// cloneRaises is more often than a node has to raise its boot number to supersede its
-	// earlier runs, so it means that another node has the same identity. Releases up to 0.4.0
-	// give up at this number.
+	// earlier runs, so it means that another node has the same identity.
 	cloneRaises = 8
 	// fastRaises is how many raises are made immediately. Later ones are slowRaise apart.
 	fastRaises = 2 * cloneRaises

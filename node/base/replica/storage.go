@@ -2,7 +2,6 @@ package replica
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -59,12 +58,8 @@ type database struct {
 	hasFile bool     // the table's state file has been loaded, and must be removed after a save
 }
 
-// maxDowngrade is the number of keys that releases with format version 1 can hold.
-const maxDowngrade = 65_536
-
-// openDatabase loads a large table. In format version 1 it was a state file like the
-// others. That file is merged into the database and removed, and written again at a clean
-// stop, so that an older release finds either current records or none.
+// openDatabase loads a large table. Earlier releases also stored it in a state file, which
+// is merged into the database and removed.
 func (t *AnyTable) openDatabase() {
 	state := t.set.o.State
 	d := &database{table: t, db: state.Disk().Database(t.File), changed: t.ledger.Track()}
@@ -78,12 +73,6 @@ func (t *AnyTable) openDatabase() {
 	d.hasFile, _ = t.loadFile()
 	t.saver = &saver{table: t, write: d.save}
 	_ = t.saver.start(true).wait(saveTimeout) // the saver logs errors and retries
-	t.set.o.Group.OnStop(t.File, func(context.Context) error {
-		if n := t.ledger.Len(); n > 0 && n <= maxDowngrade && t.Save() == nil {
-			state.LogSaveError(t.File, t.saveFile())
-		}
-		return nil
-	})
 }
 
 // load reads the database. It checks signatures only until one is valid, which shows that

@@ -9,14 +9,14 @@ import (
 )
 
 // A table with a state file stands for a release with format version 1.
-func TestMigrationAndDowngrade(t *testing.T) {
+func TestStateFileIsMigrated(t *testing.T) {
 	dir, v1, v2 := t.TempDir(), Policy{File: "texts"}, Policy{File: "texts", Large: true}
 	want := ""
-	for i, policy := range []Policy{v1, v2, v2, v1, v2, v1} {
+	for i, policy := range []Policy{v1, v2, v2} {
 		n := open(t, dir, false, policy)
 		n.want(t, fmt.Sprint("start ", i), want)
 		if policy.Large && n.o.State.Exists("texts") {
-			t.Error("after a crash, an older release would find outdated records")
+			t.Error("the state file was not removed")
 		}
 		n.put("a", fmt.Sprint(i))
 		want = fmt.Sprint("a", i)

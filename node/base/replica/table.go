@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"meridian/cluster"
-	"meridian/cluster/intent"
 	"meridian/internal/storage/secret"
 )
 
@@ -62,8 +61,6 @@ type Policy struct {
 	// NoBackup is for records that a restore must not bring back.
 	NoBackup bool
 
-	// Feature is what a node must support to hold these records. It is empty if all do.
-	Feature intent.Feature
 	// Role limits pushes to the nodes that use the records. The others get them by gossip.
 	Role string
 	// ApplyTimeout is how long a node may take to apply a push. The default is NodeTimeout.
@@ -176,6 +173,3 @@ func (t *AnyTable) applied(ctx context.Context) (err error) {
 	}
 	return err
 }
-
-// heldBy reports whether a node's release knows this kind of record.
-func (t *AnyTable) heldBy(p peer) bool { return t.Feature == "" || p.Supports(t.Feature) }

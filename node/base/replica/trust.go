@@ -9,7 +9,6 @@ import (
 	"slices"
 
 	"meridian/cluster"
-	"meridian/cluster/intent"
 	"meridian/internal/catalogue"
 	"meridian/internal/storage/store"
 )
@@ -69,7 +68,7 @@ func (s *Set) loadTrust() {
 	s.former = Declare(s, Spec[formerNode]{
 		Records: cluster.RecordType[formerNode]{Kind: "former", Parse: parseFormerNode, Displaces: formerNode.displaces, MaxPerKey: 1},
 		// The remaining nodes sign these records again before their author is removed.
-		Policy: Policy{File: "former-nodes", Feature: intent.FeatureRetirement, DropWithAuthor: true},
+		Policy: Policy{File: "former-nodes", DropWithAuthor: true},
 	})
 	s.former.Any.Watch(Watcher{Changed: func() { s.updateTrust(nil) }})
 	s.trust.Store(&trust{listed: setOf(s.listed), former: s.formerNodes()})

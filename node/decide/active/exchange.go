@@ -16,14 +16,13 @@ import (
 const (
 	// callStatus exchanges the whole statuses of two nodes.
 	callStatus rpc.Method[*election.Status, statusReply] = "active-status"
-	// callDelta exchanges the changes since the previous call. It is a separate method, so that a node that
-	// has just been downgraded cannot mistake a delta for a whole status.
+	// callDelta exchanges the changes since the previous call.
 	callDelta rpc.Method[deltaRequest, delta] = "active-delta"
 )
 
 type statusReply struct {
 	election.Status
-	AcceptsDeltas bool `json:"acceptsDeltas"`
+	AcceptsDeltas bool `json:"acceptsDeltas"` // always true; release 0.6.0 sends no deltas without it
 }
 
 // deltaRequest names the statuses that the deltas in the request and in the reply are based on.
@@ -105,9 +104,7 @@ func (x *exchange) call(
 	if err != nil {
 		return nil, err
 	}
-	if reply.AcceptsDeltas {
-		*x = exchange{own, &reply.Status}
-	}
+	*x = exchange{own, &reply.Status}
 	return &reply.Status, nil
 }
 

@@ -15,32 +15,22 @@ import (
 	"meridian/routing"
 )
 
-// releasedCall is the only method of release 0.5.0.
-const releasedCall rpc.Method[*election.Status, *election.Status] = "active-status"
-
 type exchangeNode struct {
-	released      bool
 	status, heard *election.Status
 	exchange      exchange
 	mux           rpc.Mux
 	calls, bytes  int // that it has handled
 }
 
-func startExchangeNode(at int, released bool) *exchangeNode {
-	n := &exchangeNode{released: released, mux: rpc.Mux{}, status: &election.Status{
+func startExchangeNode(at int) *exchangeNode {
+	n := &exchangeNode{mux: rpc.Mux{}, status: &election.Status{
 		Started: time.Unix(int64(at), 0).UTC(), Profiles: map[routing.ProfileName]election.ProfileStatus{},
 	}}
 	serve := func(_ cluster.NodeID, theirs *election.Status) (*election.Status, error) {
 		n.heard = theirs
 		return n.status, nil
 	}
-	if !released {
-		(&exchangeServer{serve: serve}).register(n.mux)
-		return n
-	}
-	releasedCall.Handle(n.mux, func(_ context.Context, id cluster.NodeID, s *election.Status) (*election.Status, error) {
-		return serve(id, s)
-	})
+	(&exchangeServer{serve: serve}).register(n.mux)
 	return n
 }
 
@@ -55,9 +45,6 @@ func (n *exchangeNode) setTerm(profile, term int) {
 }
 
 func (n *exchangeNode) call(ctx context.Context, send rpc.Transport) (*election.Status, error) {
-	if n.released {
-		return releasedCall.Call(ctx, send, "b", n.status)
-	}
 	return n.exchange.call(ctx, send, "b", n.status)
 }
 
@@ -72,11 +59,11 @@ func (n *exchangeNode) handle(ctx context.Context, _ cluster.NodeID, method stri
 	return nil, &cluster.RemoteError{}
 }
 
-// Calls are lost, delayed and repeated, and nodes restart with either release.
+// Calls are lost, delayed and repeated, and nodes restart.
 func TestDeltasEqualWholeStatuses(t *testing.T) {
 	for seed := range uint64(30) {
 		random := rand.New(rand.NewPCG(seed, 0))
-		nodes := [2]*exchangeNode{startExchangeNode(0, false), startExchangeNode(0, false)}
+		nodes := [2]*exchangeNode{startExchangeNode(0), startExchangeNode(0)}
 		var requests []func() ([]byte, error)
 		var lost bool
 		send := func(ctx context.Context, to cluster.NodeID, method string, body []byte) ([]byte, error) {
@@ -98,7 +85,7 @@ func TestDeltasEqualWholeStatuses(t *testing.T) {
 		for step := 1; step < 400; step++ {
 			switch i, action := random.IntN(2), random.IntN(20); {
 			case action == 0:
-				nodes[i] = startExchangeNode(step, random.IntN(4) == 0)
+				nodes[i] = startExchangeNode(step)
 			case action < 4 && len(requests) > 0:
 				_, _ = requests[random.IntN(len(requests))]() // the reply is lost
 			case action < 11:
@@ -115,11 +102,8 @@ func TestDeltasEqualWholeStatuses(t *testing.T) {
 }
 
 func TestCallsCarryOnlyChanges(t *testing.T) {
-	for _, c := range []struct {
-		released          bool
-		changes, maxBytes int
-	}{{false, 0, 150}, {false, 1, 400}, {true, 0, 20000}} {
-		a, b := startExchangeNode(0, false), startExchangeNode(0, c.released)
+	for _, c := range []struct{ changes, maxBytes int }{{0, 150}, {1, 400}} {
+		a, b := startExchangeNode(0), startExchangeNode(0)
 		for _, changes := range []int{200, c.changes} {
 			for i := range changes {
 				a.setTerm(i, changes)

@@ -77,7 +77,7 @@ func newPair(t *testing.T) pair {
 	var known []members.Registration
 	for _, at := range []string{us, eu} {
 		known = append(known, members.Registration{ID: cluster.NodeID(at), Node: intent.Node{
-			Name: at, Location: at, Roles: []string{intent.RoleGateway, intent.RoleProbe}, Features: intent.Features(),
+			Name: at, Location: at, Roles: []string{intent.RoleGateway, intent.RoleProbe},
 		}})
 	}
 	start := func(r members.Registration, status int32) *pairNode {

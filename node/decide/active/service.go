@@ -318,7 +318,7 @@ func memberOf(id cluster.NodeID, n *intent.Node) election.Member {
 	return election.Member{
 		ID: election.NodeID(id), Location: routing.LocationName(n.Location),
 		Gateway: n.Has(intent.RoleGateway), NameServer: n.Has(intent.RoleDNS),
-		Voter: n.Has(intent.RoleProbe) && !n.Disposable(), Legacy: !n.Supports(intent.FeatureSwitchover),
+		Voter: n.Has(intent.RoleProbe) && !n.Disposable(),
 	}
 }
 

@@ -181,12 +181,10 @@ func (s *Service) ReleaseTarget(target healthprobe.TargetID) (released []string)
 }
 
 // releaseStandbys ends the manual failback of targets that have recovered in a location that was not
-// deposed. Earlier releases need that health status, because they have no deposed mark.
+// deposed.
 func (s *Service) releaseStandbys(l *snapshot.Live) {
 	manual := func(m configs.Monitor) bool { return m.Check.Failback == healthprobe.FailbackManual }
-	legacy := func(m election.Member) bool { return m.Legacy }
-	if len(l.Active) == 0 || s.opts.Prober() == nil || !slices.ContainsFunc(l.Service.Monitors, manual) ||
-		slices.ContainsFunc(membersOf(s.opts.Cluster.Known()), legacy) {
+	if len(l.Active) == 0 || s.opts.Prober() == nil || !slices.ContainsFunc(l.Service.Monitors, manual) {
 		return
 	}
 	for _, v := range s.opts.Prober().Verdicts() {

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"meridian/admin/api"
-	"meridian/cluster/intent"
 	"meridian/internal/drill"
 	"meridian/node/base/members"
 )
@@ -91,8 +90,8 @@ func (d *Runner) rebuildState(r *drillRun, peers []members.Registration, now tim
 func (d *Runner) maintainReports(ctx context.Context) {
 	peers := d.opts.Peers.Reachable()
 	d.fetchPeriodically(ctx, peers)
-	builders := d.opts.Owners.Candidates(members.WholeCluster, func(n members.Registration, _ members.Report) bool {
-		return n.Supports(intent.FeatureDrillReports)
+	builders := d.opts.Owners.Candidates(members.WholeCluster, func(members.Registration, members.Report) bool {
+		return true
 	})
 	ahead := slices.Index(builders, d.opts.Peers.ID())
 	if ahead < 0 { // this node has just started

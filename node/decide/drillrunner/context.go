@@ -49,14 +49,3 @@ func (d *Runner) contextOf(l *snapshot.Live, s *drill.Spec) drill.Context {
 	}
 	return c
 }
-
-// checkTimeLimits refuses limits that some node would ignore if it built the report.
-func (d *Runner) checkTimeLimits(s *drill.Spec) error {
-	for _, n := range d.opts.Peers.Registered() {
-		if s.Hypothesis.HasTimes() && !n.Supports(intent.FeatureDrillTimes) {
-			return api.Errorf(api.Conflict,
-				"node %s cannot check limits on the detection, DNS or recovery time; upgrade it, or leave them out", n.Name)
-		}
-	}
-	return nil
-}

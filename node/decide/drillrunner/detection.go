@@ -116,9 +116,6 @@ func (d *Runner) outageInput(l *snapshot.Live, s *drill.Spec) drill.OutageInput 
 	location := s.Location
 	out := drill.OutageInput{Monitors: monitorsOf(l, s), Frozen: snapshot.Frozen(l.Outcome)}
 	for _, n := range d.opts.Peers.Registered() {
-		if !n.Supports(intent.FeatureOutageDrills) {
-			out.Unsupported = append(out.Unsupported, n.Name)
-		}
 		out.Probing = out.Probing || n.Has(intent.RoleProbe)
 		out.ProbedFromOutside = out.ProbedFromOutside || n.Has(intent.RoleProbe) && n.Place != location
 		out.Counted = out.Counted || n.Place == location && n.Has(intent.RoleGateway)

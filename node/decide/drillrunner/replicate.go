@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"meridian/cluster"
-	"meridian/cluster/intent"
 	"meridian/internal/random"
 	"meridian/node/base/members"
 	"meridian/node/base/members/rpc"
@@ -64,7 +63,7 @@ func (d *Runner) servePut(_ context.Context, _ cluster.NodeID, data []byte) (rpc
 
 // offer sends a record to the peers. A peer that misses it will fetch it later.
 func (d *Runner) offer(ctx context.Context, peers []members.Registration, data []byte) {
-	d.eachPeer(archivingPeers(peers), func(peer cluster.NodeID) error {
+	d.eachPeer(peers, func(peer cluster.NodeID) error {
 		_, err := callPut.Call(ctx, d.call, peer, data)
 		return err
 	})
@@ -79,7 +78,7 @@ func (d *Runner) fetchPeriodically(ctx context.Context, peers []members.Registra
 	}
 	failed := d.fetch(ctx, asked)
 	clear(d.synced)
-	for _, p := range archivingPeers(peers) {
+	for _, p := range peers {
 		d.synced[p.ID] = !slices.Contains(failed, p.ID)
 	}
 }
@@ -87,7 +86,7 @@ func (d *Runner) fetchPeriodically(ctx context.Context, peers []members.Registra
 // fetch gets missing or better reports from a few of the peers, and returns the peers
 // for which that failed.
 func (d *Runner) fetch(ctx context.Context, peers []members.Registration) (failed []cluster.NodeID) {
-	peers = archivingPeers(peers)
+	peers = slices.Clone(peers)
 	random.Shuffle(d.opts.Random, peers)
 	return d.eachPeer(peers[:min(len(peers), fetchPeers)], func(peer cluster.NodeID) error { return d.fetchFrom(ctx, peer) })
 }
@@ -113,12 +112,6 @@ func (d *Runner) fetchFrom(ctx context.Context, peer cluster.NodeID) error {
 		}
 	}
 	return nil
-}
-
-// archivingPeers returns the peers that store reports. Peers that run earlier releases
-// do not.
-func archivingPeers(peers []members.Registration) []members.Registration {
-	return slices.DeleteFunc(slices.Clone(peers), func(p members.Registration) bool { return !p.Supports(intent.FeatureDrillReports) })
 }
 
 // eachPeer runs a function for all peers concurrently, and returns those for which it failed.

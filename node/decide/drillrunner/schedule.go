@@ -18,8 +18,7 @@ const scheduleGrace = 2 * time.Minute
 const retryEvery = 5 * time.Second
 
 // StandInAfter is how overdue a scheduled drill must be before a node other than the
-// primary starts it. A node without intent.FeatureOwners stands in after 20 seconds if it has
-// the lowest ID, so this leaves time to see the drill that it has started.
+// primary starts it.
 const StandInAfter = 25 * time.Second
 
 // StartDue starts the scheduled drills that are due. Normally the primary starts them.
@@ -86,7 +85,7 @@ func (d *Runner) Starts(overdue time.Duration) bool {
 		return false
 	}
 	ids := d.opts.Owners.Candidates(members.WholeCluster, func(n members.Registration, r members.Report) bool {
-		return n.State == intent.Active && r.Hash != "" && n.Supports(intent.FeatureOwners)
+		return n.State == intent.Active && r.Hash != ""
 	})
 	return len(ids) > 0 && ids[0] == d.opts.Peers.ID()
 }

@@ -34,8 +34,7 @@ func TestTwoSchedulesAtOnce(t *testing.T) {
 	}
 }
 
-// TestStandIn checks who starts a drill without the primary. During an upgrade, the
-// longest-running node may run a release that does not consider itself responsible.
+// TestStandIn checks who starts a drill without the primary.
 func TestStandIn(t *testing.T) {
 	peers := nodetest.New(t).Members
 	for name, tt := range map[string]struct {
@@ -43,10 +42,9 @@ func TestStandIn(t *testing.T) {
 		plan   string
 		want   bool
 	}{
-		"able":           {intent.Node{State: intent.Active, Features: intent.Features()}, "plan", false},
-		"not upgraded":   {intent.Node{State: intent.Active}, "plan", true},
-		"leaving":        {intent.Node{State: intent.Leaving, Features: intent.Features()}, "plan", true},
-		"without a plan": {intent.Node{State: intent.Active, Features: intent.Features()}, "", true},
+		"able":           {intent.Node{State: intent.Active}, "plan", false},
+		"leaving":        {intent.Node{State: intent.Leaving}, "plan", true},
+		"without a plan": {intent.Node{State: intent.Active}, "", true},
 	} {
 		d := &Runner{opts: Options{Peers: peers, Primary: func() cluster.NodeID { return "lost" }, Owners: members.Election{
 			Nodes: append(peers.Registered(), members.Registration{ID: "senior", Node: tt.senior}),

@@ -107,7 +107,7 @@ func (d *Runner) startDrill(ctx context.Context, spec drill.Spec, t api.ChangeOp
 	if err != nil {
 		return api.Change{}, err
 	}
-	if err := cmp.Or(checkProfile(l, &spec), d.checkTimeLimits(&spec)); err != nil {
+	if err := checkProfile(l, &spec); err != nil {
 		return api.Change{}, err
 	}
 	spec.Context = d.contextOf(l, &spec)

@@ -14,7 +14,6 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster"
-	"meridian/cluster/intent"
 	"meridian/node/base/lifecycle"
 	"meridian/node/base/members"
 	"meridian/node/base/members/rpc"
@@ -140,7 +139,7 @@ func (s *Service) addPeaks(candidates ...demand) peaks {
 
 func (s *Service) tick() {
 	l, owner := s.opts.Live(), cluster.NodeID("")
-	if l != nil && s.unavailable(l.Generation) == "" {
+	if l != nil && hasCapacity(l.Generation) {
 		owner = s.opts.Owner()
 	}
 	if owner == s.opts.Cluster.ID() {
@@ -170,27 +169,16 @@ func (s *Service) fetch(owner cluster.NodeID) {
 	s.results.Store(&results{reply.Losses, time.Now()})
 }
 
-// unavailable returns why no prediction can be made, or "".
-func (s *Service) unavailable(g *snapshot.Generation) string {
-	if !hasCapacity(g) {
-		return "no location has a unitCapacity"
-	}
-	for _, n := range s.opts.Cluster.Registered() {
-		if n.CanTakeOver() && !n.Supports(intent.FeatureSteering) {
-			return "node " + n.Name + " runs an earlier release, which does not report its traffic"
-		}
-	}
-	return ""
-}
-
 // Losses says for each location whether the others could absorb its loss at the recent peak. It
 // returns nil if there are no others.
 func (s *Service) Losses(l *snapshot.Live) (out []api.Headroom) {
 	if l == nil || len(l.Service.Regions) < 2 {
 		return nil
 	}
-	why, known := s.unavailable(l.Generation), s.results.Load()
-	if why == "" && len(known.losses) > 0 && time.Since(known.at) > resultLifetime {
+	why, known := "", s.results.Load()
+	if !hasCapacity(l.Generation) {
+		why = "no location has a unitCapacity"
+	} else if len(known.losses) > 0 && time.Since(known.at) > resultLifetime {
 		why = "the node that measures the traffic does not respond"
 	}
 	for i := range l.Service.Regions {

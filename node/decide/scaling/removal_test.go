@@ -73,8 +73,8 @@ func TestRemovalsFitInAnOrder(t *testing.T) {
 	}
 }
 
-// TestLastAction finds the last rule action in orders of this and of older nodes,
-// and passes it on to the next order.
+// TestLastAction finds the last rule action in requests that this or an older release has stored,
+// and passes it on to the next request.
 func TestLastAction(t *testing.T) {
 	at := time.Date(2026, 5, 4, 12, 0, 0, 0, time.UTC)
 	const rule, never = "from 3 to 2 units: Capacity (average of 5m) is 25, below 30", autoscale.MaxCooldown
@@ -83,11 +83,11 @@ func TestLastAction(t *testing.T) {
 		name, by, reason, detail string
 		want                     time.Duration // from the last action to the order
 	}{
-		{"older node, rule", byRules, rule, `{"from":3,"cooldown":3600000000000}`, 0},
-		{"older node, rule without cooldown", byRules, rule, `{"from":3}`, 0},
-		{"older node, person after a rule", "alice", "", `{"from":2,"cooldown":3000000000000,` + earlier + `}`, 10 * time.Minute},
-		{"older node, limit after a rule", byRules, "from 2 to 3 units: that is the minimum", `{"from":2,` + earlier + `}`, 10 * time.Minute},
-		{"older node, person", "alice", "", `{"from":2}`, never},
+		{"older release, rule", byRules, rule, `{"from":3,"cooldown":3600000000000}`, 0},
+		{"older release, rule without cooldown", byRules, rule, `{"from":3}`, 0},
+		{"older release, person after a rule", "alice", "", `{"from":2,"cooldown":3000000000000,` + earlier + `}`, 10 * time.Minute},
+		{"older release, limit after a rule", byRules, "from 2 to 3 units: that is the minimum", `{"from":2,` + earlier + `}`, 10 * time.Minute},
+		{"older release, person", "alice", "", `{"from":2}`, never},
 		{"recorded", "alice", "", `{"from":2,"sinceAction":60000000000,` + earlier + `}`, time.Minute},
 	} {
 		o := &request{Held: intent.Held{Value: intent.Value{ID: intent.ID{Time: intent.TimeOf(at)}, By: c.by, Reason: c.reason}}, at: at}
@@ -95,8 +95,8 @@ func TestLastAction(t *testing.T) {
 			t.Fatal(err)
 		}
 		next := o.nextCooldowns(nil, at.Add(time.Minute))
-		if want := min(c.want+time.Minute, never); *next.SinceAction != want || next.Cooldown != max(0, o.Cooldown-time.Minute) {
-			t.Errorf("%s: got the last action %s ago and a cooldown of %s, want %s ago", c.name, next.SinceAction, next.Cooldown, want)
+		if want := min(c.want+time.Minute, never); *next.SinceAction != want {
+			t.Errorf("%s: got the last action %s ago, want %s ago", c.name, next.SinceAction, want)
 		}
 	}
 }

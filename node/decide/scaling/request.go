@@ -41,11 +41,8 @@ type detail struct {
 // cooldowns is the state of the rules, relative to the time of a request.
 type cooldowns struct {
 	// SinceAction is the time from the last action of a rule to the request. It is nil in
-	// requests made by older versions.
+	// requests that older releases stored.
 	SinceAction *time.Duration `json:"sinceAction,omitempty"`
-	// Cooldown is what remains of the cooldown of the rule that acted last. Only older
-	// nodes use it, and apply it to all rules.
-	Cooldown time.Duration `json:"cooldown,omitempty"`
 	// Reservation is set if the location has units that were added for a drill.
 	Reservation *reservation `json:"reservation,omitempty"`
 }
@@ -118,14 +115,10 @@ func (o *request) timeOf(c change) time.Time { return o.at.Add(c.At.Sub(o.ID.Tim
 // the rule that causes the new request. If it is nil, the running cooldowns continue.
 func (o *request) nextCooldowns(rule *autoscale.Rule, now time.Time) cooldowns {
 	if rule != nil {
-		return cooldowns{SinceAction: new(time.Duration), Cooldown: rule.Action.Cooldown}
+		return cooldowns{SinceAction: new(time.Duration)}
 	}
 	since := min(now.Sub(o.state().LastAction), autoscale.MaxCooldown)
-	out := cooldowns{SinceAction: &since}
-	if o != nil {
-		out.Cooldown = max(0, o.at.Add(o.Cooldown).Sub(now))
-	}
-	return out
+	return cooldowns{SinceAction: &since}
 }
 
 // changes returns the history up to and including this request, newest first.

@@ -27,7 +27,7 @@ func TestHistoryIsBounded(t *testing.T) {
 	for name, why := range map[string]string{"short": "Capacity is 82 %", "long": strings.Repeat("<💥>", 60), "none": ""} {
 		var last *request
 		for i := range 2 * maxChanges {
-			c, err := command("westus2", i, i+1, cooldowns{Cooldown: time.Hour}, "autoscale", sanitizeReason(why), last.history(false))
+			c, err := command("westus2", i, i+1, cooldowns{SinceAction: new(time.Hour)}, "autoscale", sanitizeReason(why), last.history(false))
 			if err == nil {
 				err = c.Validate()
 			}
@@ -43,8 +43,8 @@ func TestHistoryIsBounded(t *testing.T) {
 		if len(got) > maxChanges || len(got) < 10 || got[0].To != 2*maxChanges || got[1].To != got[0].From {
 			t.Errorf("%s: got %d changes, the latest %+v, want at most %d without a gap", name, len(got), got[:2], maxChanges)
 		}
-		if last.Cooldown != time.Hour {
-			t.Errorf("%s: got cooldown %v, want 1h", name, last.Cooldown)
+		if *last.SinceAction != time.Hour {
+			t.Errorf("%s: got the last action %v ago, want 1h", name, *last.SinceAction)
 		}
 	}
 }

@@ -130,10 +130,10 @@ func (gs *Gates) take(now time.Time, elapsed time.Duration) usage {
 		name, g := key.(routing.ProfileName), entry.(*gate)
 		u := steering.Usage{
 			Arrived: rate(&g.arrived), Relayed: rate(&g.relayed), Excess: rate(&g.excess),
-			Samples: g.meters.Take(now, d.Profiles[name].SlowAfterAt(gs.location)),
+			Samples: g.meters.Take(now, d.Profiles[name].SlowAfterIn[gs.location]),
 		}
 		g.repeats.Budget.Refill(u.Served.Requests, elapsed)
-		g.repeats.Stalls.SetSlowAfter(d.Profiles[name].SlowAfterAt(gs.location))
+		g.repeats.Stalls.SetSlowAfter(d.Profiles[name].SlowAfterIn[gs.location])
 		if u != (steering.Usage{}) {
 			out[name] = new(u)
 		}

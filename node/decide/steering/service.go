@@ -92,7 +92,7 @@ func (s *Service) Owner() cluster.NodeID {
 // candidates lists the nodes that can make the decisions, in order of preference.
 func (s *Service) candidates() []cluster.NodeID {
 	return s.opts.Owners.Candidates(members.WholeCluster, func(n members.Registration, r members.Report) bool {
-		return n.Supports(intent.FeatureSteering) && n.State == intent.Active && r.Hash != "" && r.Refused == "" && !r.Unassigned
+		return n.State == intent.Active && r.Hash != "" && r.Refused == "" && !r.Unassigned
 	})
 }
 
@@ -156,11 +156,10 @@ func (s *Service) decide(l *snapshot.Live, m measurements) *steering.Decisions {
 	return d
 }
 
-// gateways lists the nodes whose gateways are in contact and in service. Older releases do not
-// report their load, so their capacity would look unused.
+// gateways lists the nodes whose gateways are in contact and in service.
 func (s *Service) gateways() (out []members.Registration) {
 	for n, r := range members.InContact(s.opts.Cluster, time.Now()) {
-		if n.CanTakeOver() && n.Supports(intent.FeatureSteering) && r.Readiness.Gateway == "" {
+		if n.CanTakeOver() && r.Readiness.Gateway == "" {
 			out = append(out, n)
 		}
 	}

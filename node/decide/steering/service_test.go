@@ -73,7 +73,7 @@ func (c *testCluster) Candidates(routing.LocationName, members.Filter) []cluster
 
 func (c *testCluster) Registered() (out []members.Registration) {
 	for id := range c.nodes {
-		out = append(out, members.Registration{ID: id, Place: routing.LocationName(id), Node: intent.Node{State: intent.Active, Features: intent.Features(), Roles: []string{intent.RoleGateway}}})
+		out = append(out, members.Registration{ID: id, Place: routing.LocationName(id), Node: intent.Node{State: intent.Active, Roles: []string{intent.RoleGateway}}})
 	}
 	return out
 }

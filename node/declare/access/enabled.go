@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"meridian/cluster"
-	"meridian/cluster/intent"
 	"meridian/node/base/replica"
 )
 
@@ -17,7 +16,7 @@ func declareEnabled(s *replica.Set) *replica.Table[cluster.NodeID] {
 			Parse:     func(r cluster.Record) (cluster.NodeID, error) { return cluster.IDOf(r.Author), nil },
 			Displaces: func(a, b cluster.NodeID) bool { return a > b },
 		},
-		Policy: replica.Policy{File: "access-enabled", Feature: intent.FeatureSignIn},
+		Policy: replica.Policy{File: "access-enabled"},
 	})
 }
 

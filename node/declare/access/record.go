@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"meridian/cluster"
-	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/node/base/replica"
 )
@@ -67,7 +66,7 @@ func declare(s *replica.Set) *replica.Table[session] {
 			Kind: "signin", Parse: parseSession, Displaces: session.displaces, MaxKeys: 8192, MaxPerKey: 1,
 			Lifetime: func(v session) time.Duration { return v.Lifetime },
 		},
-		Policy: replica.Policy{File: "sign-ins", NoBackup: true, Feature: intent.FeatureSignIn},
+		Policy: replica.Policy{File: "sign-ins", NoBackup: true},
 		Describe: func(v session) replica.Description {
 			return replica.Description{Type: "session", Name: v.id, Detail: v.Name}
 		},

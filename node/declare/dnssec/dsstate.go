@@ -12,7 +12,6 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster"
-	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/internal/catalogue"
 	"meridian/internal/dnssec"
@@ -30,8 +29,7 @@ const (
 )
 
 // dsRecord is the replicated DS state of a zone, which is stored under the zone's name. It is
-// separate from the keys, because nodes without the secrets key need it, and because older
-// releases drop unknown fields when they rewrite the keys.
+// separate from the keys, because nodes without the secrets key need it.
 type dsRecord struct {
 	// Writes is a version vector, so a record only replaces those that its author had seen.
 	Writes map[cluster.NodeID]uint64 `json:"writes"`
@@ -41,7 +39,7 @@ type dsRecord struct {
 func declareDS(s *replica.Set) *replica.Table[dsRecord] {
 	return replica.Declare(s, replica.Spec[dsRecord]{
 		Records: cluster.RecordType[dsRecord]{Kind: "ds", Parse: parseDSRecord, Displaces: dsRecord.displaces, MaxKeys: maxZones, MaxPerKey: replica.MaxNodes},
-		Policy:  replica.Policy{File: "dnssec-ds", Feature: intent.FeatureDSState},
+		Policy:  replica.Policy{File: "dnssec-ds"},
 	})
 }
 
@@ -161,7 +159,7 @@ func (k *Keys) followPlan(s *configs.Service, primary bool) error {
 		if !slices.Contains(signed, origin) {
 			return state
 		}
-		// Other nodes only stand in for a primary of an older release. Their plan may be outdated.
+		// Other nodes record only an offer that the primary has missed, because their plan may be outdated.
 		if ds := k.offer(s, origin); ds != "" && (primary || !state.MayExist && ds != state.Offered) {
 			state = state.Offer(ds)
 		}
@@ -193,8 +191,7 @@ func (k *Keys) storeDS(ctx context.Context) (err error) {
 	for _, e := range k.dsTable.Entries() {
 		messages = append(messages, e.Message())
 	}
-	nodes := slices.DeleteFunc(k.nameServers(), func(r members.Registration) bool { return !r.Supports(intent.FeatureDSState) })
-	_, failed := members.CallAll(ctx, k.opts.Members, nodes, methodStoreDS, messages, syncTimeout, k.handleStoreDS)
+	_, failed := members.CallAll(ctx, k.opts.Members, k.nameServers(), methodStoreDS, messages, syncTimeout, k.handleStoreDS)
 	for name, why := range failed {
 		err = errors.Join(err, fmt.Errorf("storing the DS state on node %s: %w", name, why))
 	}

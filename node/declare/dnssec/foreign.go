@@ -7,7 +7,6 @@ import (
 
 	"github.com/miekg/dns"
 
-	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/dnsserver"
 	"meridian/internal/catalogue"
@@ -84,11 +83,6 @@ func (k *Keys) checkForeignKeys(ctx context.Context, before *snapshot.Generation
 }
 
 func (k *Keys) checkAddedKeys(s *configs.Service, origin dnswire.Name) string {
-	for _, n := range k.nameServers() {
-		if len(s.ForeignKeys[origin]) > 0 && !n.Supports(intent.FeatureForeignKeys) {
-			return "node " + n.Name + " runs a release that rejects DNSKEY records and must be upgraded first"
-		}
-	}
 	algorithm := dns.StringToAlgorithm[s.DNSSEC.Algorithm]
 	if own := k.record(origin).Current().Keys; len(own) > 0 {
 		algorithm = own[0].Algorithm

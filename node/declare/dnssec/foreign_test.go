@@ -22,9 +22,6 @@ func TestForeignKeysAreChecked(t *testing.T) {
 
 		c.want(c.apply(signedPlan+records), "same algorithm")
 		c.want(c.apply(delegated+records), "unknown key")
-		c.nodes[1].old = true
-		c.want(c.apply(plan+records), "n1 runs a release that rejects DNSKEY records")
-		c.nodes[1].old = false
 		c.ds = append(c.ds, newKey(257).DNSKEY(zone).ToDS(dns.SHA256)) // may be a key that we have lost
 		c.want(c.apply(plan+records), "unknown key")
 		c.ds = c.ds[:1]

@@ -83,16 +83,14 @@ type testNode struct {
 	publisher *publisher.Publisher
 	dir       string
 	ring      *secret.Ring
-	cut, old  bool
+	cut       bool
 	gossiped  uint64
 }
 
 func (n *testNode) Others() (out []members.Registration) {
 	for _, other := range n.cluster.nodes {
 		r := members.Registration{ID: other.ID(), Node: other.Registered()[0].Node}
-		if r.Name = other.keys.opts.Node; other.old {
-			r.Features = nil
-		}
+		r.Name = other.keys.opts.Node
 		if other != n {
 			out = append(out, r)
 		}
@@ -256,7 +254,6 @@ func TestEnablingIsHeld(t *testing.T) {
 		"n0 has no node.secretsKeyFile": func(c *testCluster) { c.nodes[0].ring = nil },
 		"n1 has no node.secretsKeyFile": func(c *testCluster) { c.nodes[1].ring = nil },
 		"n1 has a different key":        func(c *testCluster) { c.nodes[1].ring = ringOf(2) },
-		"n1 runs a release without":     func(c *testCluster) { c.nodes[1].old = true },
 		"n1 does not respond":           func(c *testCluster) { c.nodes[1].cut = true },
 		"DS record for an unknown key":  func(c *testCluster) { c.ds = []*dns.DS{{KeyTag: 1}} },
 	} {

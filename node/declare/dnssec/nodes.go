@@ -67,7 +67,7 @@ func (n *polledNode) signs(origin dnswire.Name) bool {
 // nameServers returns every registered name server, and this node.
 func (k *Keys) nameServers() []members.Registration {
 	nodes := slices.DeleteFunc(k.opts.Members.Others(), func(r members.Registration) bool { return !r.Has(intent.RoleDNS) })
-	return append(nodes, members.Registration{ID: k.table.Any.ID(), Node: intent.Node{Name: k.opts.Node, Features: intent.Features()}})
+	return append(nodes, members.Registration{ID: k.table.Any.ID(), Node: intent.Node{Name: k.opts.Node}})
 }
 
 // poll sends records to this node and to every registered name server, and returns their states.
@@ -77,10 +77,7 @@ func (k *Keys) poll(ctx context.Context, messages [][]byte) []polledNode {
 	out := make([]polledNode, len(nodes))
 	for i, n := range nodes {
 		out[i] = polledNode{nodeState: states[n.Name], name: n.Name}
-		switch {
-		case !n.Supports(intent.FeatureDNSSEC):
-			out[i].failure = "runs a release without DNSSEC and must be upgraded"
-		case failed[n.Name] != nil:
+		if failed[n.Name] != nil {
 			out[i].failure = "does not respond"
 		}
 	}

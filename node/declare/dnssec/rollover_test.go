@@ -119,7 +119,7 @@ func TestMismatchLeavesZoneToOtherServers(t *testing.T) {
 	})
 }
 
-// Nodes of earlier releases show every entry of Servers.Behind as a warning, which stops an upgrade.
+// Every entry of Servers.Behind is a warning, so a server that only cannot be queried is not listed there.
 func TestUnreachableServerIsNoFault(t *testing.T) {
 	withCluster(t, 2, func(c *testCluster) {
 		c.unproven, c.servers = true, []delegation.ServerKeys{{Name: "ns1." + zone, Silent: true}}

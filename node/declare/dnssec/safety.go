@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/internal/catalogue"
 	"meridian/internal/dnssec"
@@ -23,7 +22,7 @@ import (
 // creates the missing keys and stores them on all name servers. before may be nil.
 func (k *Keys) PrepareSigning(ctx context.Context, before, next *snapshot.Generation, bypass []string, dryRun bool) []safety.Violation {
 	forced := slices.Contains(bypass, catalogue.CheckDNSSECKeys)
-	if held := append(k.checkZoneSettings(before, next), k.checkForeignKeys(ctx, before, next.Service)...); held != nil && !forced {
+	if held := k.checkForeignKeys(ctx, before, next.Service); held != nil && !forced {
 		return held
 	}
 	origins := signedZones(next.Service)
@@ -56,20 +55,6 @@ func (k *Keys) distributeKeys(ctx context.Context, origins []dnswire.Name, algor
 	}
 	if reasons := k.checkNodes(k.poll(ctx, k.messages(origins)), origins); len(reasons) > 0 && !forced {
 		return cannotSign(reasons...)
-	}
-	return nil
-}
-
-// checkZoneSettings holds a plan that starts to use dnssec.zones while a name server cannot read
-// it. That server would keep its last plan, and disagree with the others about what is signed.
-func (k *Keys) checkZoneSettings(before, next *snapshot.Generation) []safety.Violation {
-	if len(next.Service.ZoneDNSSEC) == 0 || before != nil && len(before.Service.ZoneDNSSEC) > 0 {
-		return nil
-	}
-	for _, n := range k.nameServers() {
-		if !n.Supports(intent.FeatureZoneDNSSEC) {
-			return []safety.Violation{{Rule: catalogue.CheckDNSSECKeys, Text: "node " + n.Name + " runs a release without dnssec.zones and must be upgraded first"}}
-		}
 	}
 	return nil
 }

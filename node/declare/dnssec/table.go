@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"meridian/cluster"
-	"meridian/cluster/intent"
 	"meridian/internal/storage/secret"
 	"meridian/node/base/replica"
 )
@@ -16,7 +15,7 @@ const maxZones = 4096
 func declare(s *replica.Set) *replica.Table[ZoneKeys] {
 	return replica.Declare(s, replica.Spec[ZoneKeys]{
 		Records: cluster.RecordType[ZoneKeys]{Kind: "dnssec", Parse: parseZoneKeys, Displaces: ZoneKeys.displaces, MaxKeys: maxZones},
-		Policy:  replica.Policy{File: "dnssec", Feature: intent.FeatureDNSSEC},
+		Policy:  replica.Policy{File: "dnssec"},
 
 		Encrypted: func(z ZoneKeys) secret.Box { return z.Sealed.Box },
 	})

@@ -28,9 +28,6 @@ func TestOneZoneIsSwitched(t *testing.T) {
 	withCluster(t, 2, func(c *testCluster) {
 		c.withoutDS = other
 		on, deleting, off := twoZones(other, "enabled: true"), twoZones(other, "deleteDS: true"), twoZones(other, "enabled: false")
-		c.nodes[1].old = true
-		c.want(c.apply(off), "n1 runs a release without dnssec.zones")
-		c.nodes[1].old = false
 		c.want(c.apply(off), "applied")
 		c.want(c.after(25).State, "unsigned")
 		c.want(c.nodes[0].keys.hasRecord(zone), "false")

@@ -42,20 +42,6 @@ func (o *Overrides) Switch(ctx context.Context, s []api.Switch, t api.ChangeOpti
 	return o.Execute(ctx, append(commands, o.cancelRemovals(commands)...), t)
 }
 
-// unableToClose returns a note for each gateway that would ignore a command's request to
-// close connections.
-func (o *Overrides) unableToClose(c intent.Command) (notes []string) {
-	if string(c.Detail) != intent.CloseConnectionsDetail {
-		return nil
-	}
-	for _, n := range o.members.Registered() {
-		if n.Has(intent.RoleGateway) && !n.Supports(intent.FeatureCloseConnections) {
-			notes = append(notes, "gateway "+n.Name+" runs an older release, so it disables the backend but keeps its connections open")
-		}
-	}
-	return notes
-}
-
 // cancelRemovals returns the commands that cancel the pending removal of any location
 // that commands enable or reset.
 func (o *Overrides) cancelRemovals(commands []intent.Command) []intent.Command {
@@ -144,7 +130,7 @@ func (o *Overrides) accept(ctx context.Context, commands []intent.Command, t api
 		return nil, out, ExplainPool(l, commands[0].Object, err)
 	}
 	stranded, _ := checkStranded(l, commands[0]) // runSafetyChecks reports the error
-	out.Notes = slices.Concat(notes, stranded, stillAnswered(l, commands), o.unableToClose(commands[0]), rampNotes(commands[0]))
+	out.Notes = slices.Concat(notes, stranded, stillAnswered(l, commands), rampNotes(commands[0]))
 	out.Findings = o.contactFindings(l, commands[0])
 	for _, c := range commands {
 		out.Notes = slices.Concat(out.Notes, stillDisabled(l, c), o.steeringNotes(l, c))

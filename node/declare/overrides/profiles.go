@@ -62,15 +62,6 @@ func checkProfileLocation(g *snapshot.Generation, in intent.Input, c intent.Comm
 	return nil, nil
 }
 
-// checkSupport rejects overrides that some nodes would ignore.
-func (o *Overrides) checkSupport(commands []intent.Command) error {
-	outdated := o.lacking(intent.FeatureProfileLocations)
-	if len(outdated) == 0 || !slices.ContainsFunc(commands, movesProfile) {
-		return nil
-	}
-	return api.Errorf(api.Conflict, "the release running on %s cannot move a single profile. Upgrade all nodes first, or use: meridian endpoint disable", configs.Listed(outdated))
-}
-
 // checkProfile is like checkLocation, for one profile. It also protects the profile's last usable location.
 func (o *Overrides) checkProfile(ctx context.Context, l, next *snapshot.Live, c intent.Command) error {
 	id, location, known := l.ProfileLocationOf(c.Object)

@@ -8,7 +8,6 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster/intent"
-	"meridian/configs"
 	"meridian/node/state/snapshot"
 	"meridian/routing"
 )
@@ -20,9 +19,6 @@ func (o *Overrides) withRamp(c intent.Command, over time.Duration) (intent.Comma
 	l, err := o.publisher.Serving()
 	if err != nil || over == 0 {
 		return c, err
-	}
-	if outdated := o.lacking(intent.FeatureRamps); len(outdated) > 0 {
-		return c, api.Errorf(api.Conflict, "the release running on %s cannot raise a share over time. Upgrade all nodes first, or use --share without --over", configs.Listed(outdated))
 	}
 	if snapshot.Frozen(l.Outcome) {
 		return c, api.Errorf(api.Conflict, "a share cannot grow while automatic failover is paused. Resume it first, or use --share without --over")
@@ -45,16 +41,6 @@ func rampNotes(c intent.Command) []string {
 		return nil
 	}
 	return []string{fmt.Sprintf("the location starts with %.3g%% of its clients, and has all of them after %s unless errors rise", 100-100*float64(shed)/api.Shares, ramp.Over)}
-}
-
-// lacking returns the names of the nodes that do not have a feature.
-func (o *Overrides) lacking(f intent.Feature) (names []string) {
-	for _, n := range o.members.Registered() {
-		if !n.Supports(f) {
-			names = append(names, n.Name)
-		}
-	}
-	return names
 }
 
 // outOfService reports whether a location, or a profile in a location, is disabled or drilled.

@@ -18,9 +18,6 @@ import (
 func (o *Overrides) runSafetyChecks(
 	ctx context.Context, l *snapshot.Live, commands []intent.Command, drafts []intent.Value, in intent.Input, id intent.ID,
 ) ([]api.Finding, error) {
-	if err := o.checkSupport(commands); err != nil {
-		return nil, err
-	}
 	var refused *intent.Refusal
 	switch err := intent.Admit(drafts, in, id); {
 	case errors.As(err, &refused):

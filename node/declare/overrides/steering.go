@@ -6,7 +6,6 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster/intent"
 	"meridian/configs"
-	"meridian/node/base/members"
 	"meridian/node/state/snapshot"
 	"meridian/routing"
 )
@@ -37,10 +36,6 @@ func (o *Overrides) steeringNotes(l *snapshot.Live, c intent.Command) (notes []s
 	}
 	if c.Reset {
 		return stillStopped(l, c.Object)
-	}
-	if old := members.IgnoringSteeringStop(o.members.Registered()); len(old) > 0 {
-		notes = append(notes, "the release running on "+configs.Listed(old)+" ignores this override and continues to "+
-			"move traffic. Upgrade all nodes, or set steering: observe in the plan")
 	}
 	if earlier := l.SteeringStop(c.Object); c.For > 0 && earlier != nil && earlier.For == 0 {
 		notes = append(notes, "steering stays stopped after this override expires, because an earlier one has no expiry")

@@ -10,7 +10,6 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster/intent"
 	"meridian/internal/testing/clocktest"
-	"meridian/node/base/members"
 	"meridian/node/nodetest"
 	"meridian/node/state/publisher"
 	"meridian/node/state/snapshot"
@@ -125,25 +124,5 @@ func TestSteeringStopWinsOverConcurrentResume(t *testing.T) {
 		if id, _ := l.Structure.ProfileID("contoso"); l.SteeringMode(id) != routing.SteeringObserve || !l.SteeringStopped(id) {
 			t.Errorf("%s: got the mode %s, want steering stopped", object, l.SteeringMode(id))
 		}
-	}
-}
-
-// releases is a cluster with nodes of several releases.
-type releases struct{ members.View }
-
-func (releases) Registered() []members.Registration {
-	return []members.Registration{
-		{Node: intent.Node{Name: "v3"}},
-		{Node: intent.Node{Name: "v4", Features: []intent.Feature{intent.FeatureSteering}}},
-		{Node: intent.Node{Name: "v5", Features: intent.Features()}},
-	}
-}
-
-func TestSteeringStopNamesNodesThatIgnoreIt(t *testing.T) {
-	o := openSteered(t, nodetest.New(t))
-	o.members = releases{o.members}
-	c, err := o.Switch(t.Context(), []api.Switch{stop("", 0)}, terms())
-	if err != nil || !strings.Contains(fmt.Sprint(c.Notes), "on v4 ignores") || moved(o.publisher.Load()) != "" {
-		t.Errorf("got %q, %v, want steering stopped and a note about v4", c.Notes, err)
 	}
 }

@@ -29,30 +29,21 @@ type executor struct {
 	removals *remover
 }
 
-// RPC methods for changing the plan.
-const (
-	callWrite   rpc.Method[changeRequest, changeResponse] = "write"   // have the primary change the plan
-	callDismiss rpc.Method[changeRequest, changeResponse] = "dismiss" // separate from callWrite, so that earlier releases reject it
-	callLimited rpc.Method[changeRequest, changeResponse] = "limited" // callWrite with Terms.Profiles, which earlier releases would ignore
-	callEdit    rpc.Method[changeRequest, changeResponse] = "edit"    // callWrite with Resources, which earlier releases must reject
-)
+// callWrite has the primary change the plan.
+const callWrite rpc.Method[changeRequest, changeResponse] = "write"
 
 // changeRequest is a plan change that a node forwards to the primary.
 type changeRequest struct {
 	Promote bool              `json:"promote,omitempty"`
 	Bundle  *api.Bundle       `json:"bundle,omitempty"`
 	Edit    *api.PlanEdit     `json:"edit,omitempty"`
-	To      string            `json:"to,omitempty"` // version to roll back to
+	To      string            `json:"to,omitempty"` // version to roll back to; Bundle has it in case the primary does not
 	IfMatch string            `json:"ifMatch,omitempty"`
 	Terms   api.ChangeOptions `json:"terms"`
 	Caller  string            `json:"caller,omitempty"` // see Options.Caller
 
 	Resources *api.ResourceEdit `json:"resources,omitempty"`
-
-	// Restore tells a primary of an earlier release that To is a superseded plan. Bundle may
-	// accompany To in any case, for a primary that does not have that plan.
-	Restore bool           `json:"restore,omitempty"`
-	Dismiss *planhead.Span `json:"dismiss,omitempty"` // superseded plans to dismiss
+	Dismiss   *planhead.Span    `json:"dismiss,omitempty"` // superseded plans to dismiss
 }
 
 // changeResponse is the response to a changeRequest.

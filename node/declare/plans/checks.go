@@ -42,9 +42,6 @@ func (ck *checker) check(ctx context.Context, before *snapshot.Live, g *snapshot
 	}
 	var lost map[cluster.NodeID]bool
 	held.Rejections, lost = ck.peers.compileOnPeers(ctx, g, running)
-	if err := ck.peers.checkProbeValues(before.GenerationOrNil(), g); err != nil && len(held.Rejections) == 0 {
-		held.Rejections = []peerRejection{{Node: ck.o.Heads.Any.ID(), Name: ck.o.Node, Problems: problemsOf(err)}}
-	}
 	isActive := before != nil && !before.Provisional() && before.Version.Hash == g.Version.Hash // as in a promotion
 	if ctx.Err() == nil && !isActive && !slices.Contains(bypass, catalogue.CheckNodeLost) {
 		if ck.peers.rememberLost(g.Version.Hash, lost, running); len(lost) > 0 {

@@ -36,7 +36,7 @@ func (ed *Editor) RollbackPlan(ctx context.Context, to string, t api.ChangeOptio
 		return ed.forward(ctx, ed.role.Primary(), o)
 	}
 	if p, err := ed.syncer.EntryNamed(ctx, to); err == nil { // otherwise the primary may still know it
-		o.To, o.Restore = planhead.ShowVersion(p.Version()).Text, p.Superseded
+		o.To = planhead.ShowVersion(p.Version()).Text
 		if kept, err := ed.syncer.Document(ctx, p); err == nil { // the primary may have missed the plan
 			o.Bundle = new(showBundle(kept.Bundle, kept.Version))
 		}
@@ -115,17 +115,7 @@ func (ed *Editor) send(ctx context.Context, id cluster.NodeID, o changeRequest) 
 		return ed.changes.execute(ctx, o)
 	}
 	o.Caller = ed.o.Caller(ctx)
-	method := callWrite
-	if o.Dismiss != nil {
-		method = callDismiss
-	}
-	if o.Resources != nil {
-		method = callEdit
-	}
-	if len(o.Terms.Profiles) > 0 {
-		method = callLimited
-	}
-	reply, err := method.Call(ctx, ed.o.RPC.CallAlive, id, o)
+	reply, err := callWrite.Call(ctx, ed.o.RPC.CallAlive, id, o)
 	if err != nil {
 		return api.Change{}, callError(ed.o.Members.NameOf(id), o.Terms.DryRun, err)
 	}
@@ -148,8 +138,6 @@ func callError(node string, dryRun bool, err error) error {
 	case !responded:
 		return api.Errorf(api.Timeout, "the change was sent to node %s, which did not respond (%v). "+
 			"Check meridian plan history before retrying", node, err)
-	case remote.Kind == cluster.RemoteUnknown:
-		return api.Errorf(api.Conflict, "nothing was changed because node %s %s; upgrade it first", node, api.OlderRelease)
 	}
 	return api.Errorf(api.Internal, "node %s: %v", node, err)
 }

@@ -22,7 +22,6 @@ func TestCallError(t *testing.T) {
 		{lost, true, api.Unavailable},
 		{&cluster.RemoteError{Kind: cluster.RemoteExpired}, false, api.Internal},
 		{&cluster.RemoteError{Kind: cluster.RemoteBusy}, false, api.Unavailable},
-		{&cluster.RemoteError{Kind: cluster.RemoteUnknown}, false, api.Conflict},
 		{fmt.Errorf("calling: %w", cluster.ErrTooLarge), false, api.TooLarge},
 	} {
 		if got, _ := errors.AsType[*api.Error](callError("a", tt.dryRun, tt.err)); got == nil || got.Kind != tt.want {

@@ -103,7 +103,7 @@ func (sf *serviceFile) source() string {
 	return sf.o.Source
 }
 
-// primarySource returns the source of the primary. Earlier releases do not report theirs.
+// primarySource returns the source of the primary. Until it has reported one, that is this node's.
 func (sf *serviceFile) primarySource() string {
 	if id := sf.role.Primary(); id != sf.o.Heads.Any.ID() {
 		return cmp.Or(sf.o.Members.Reports()[id].PlanSource, sf.o.Source)

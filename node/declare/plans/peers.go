@@ -1,7 +1,6 @@
 package plans
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -131,7 +130,7 @@ func (pc *peerCompiler) compileOnPeers(
 func wasNotTried(err error) bool {
 	remote, responded := errors.AsType[*cluster.RemoteError](err)
 	if responded {
-		return remote.Kind == cluster.RemoteBusy || remote.Kind == cluster.RemoteUnknown
+		return remote.Kind == cluster.RemoteBusy
 	}
 	return errors.Is(err, cluster.ErrTooLarge)
 }
@@ -186,7 +185,7 @@ func locateProblems(found []documentProblem, plan *configs.Bundle) {
 func (pc *peerCompiler) handleCompile(_ context.Context, writer cluster.NodeID, body []byte) (compileResponse, error) {
 	g, err := pc.o.Compiler.CompileProposed(body, pc.o.Publisher.Load().GenerationOrNil())
 	if err == nil {
-		err = cmp.Or(pc.role.CheckTrusted(g, writer), pc.checkProbeValues(pc.o.Publisher.Load().GenerationOrNil(), g))
+		err = pc.role.CheckTrusted(g, writer)
 	}
 	if err != nil {
 		return compileResponse{peerRejection: peerRejection{Problems: problemsOf(err)}, Crashed: crashloop.IsCrash(err)}, nil

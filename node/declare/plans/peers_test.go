@@ -17,7 +17,7 @@ import (
 	"meridian/node/state/snapshot"
 )
 
-// fakePeer is the only other node. It does not know callPing, like an earlier release.
+// fakePeer is the only other node. It is too busy to respond to callPing.
 type fakePeer struct {
 	members.View
 	plansync.RPC
@@ -52,7 +52,7 @@ func (p *fakePeer) CallAlive(_ context.Context, _ cluster.NodeID, method string,
 		p.compiled++
 		return p.compile()
 	}
-	return nil, &cluster.RemoteError{Kind: cluster.RemoteUnknown}
+	return nil, &cluster.RemoteError{Kind: cluster.RemoteBusy}
 }
 
 func (p *fakePeer) die() ([]byte, error) {

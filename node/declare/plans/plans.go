@@ -129,9 +129,10 @@ func assemble(o *Options, loads *prometheus.CounterVec) *Plans {
 	callCompile.Handle(o.RPC, peers.handleCompile)
 	callPing.Handle(o.RPC, func(context.Context, cluster.NodeID, rpc.None) (rpc.None, error) { return rpc.None{}, nil })
 	callWrite.Handle(o.RPC, changes.handleChange)
-	callDismiss.Handle(o.RPC, changes.handleChange)
-	callLimited.Handle(o.RPC, changes.handleChange)
-	callEdit.Handle(o.RPC, changes.handleChange)
+	// Release 0.6.0 calls callWrite by these names too.
+	for _, alias := range []rpc.Method[changeRequest, changeResponse]{"dismiss", "limited", "edit"} {
+		alias.Handle(o.RPC, changes.handleChange)
+	}
 	return pl
 }
 

@@ -83,8 +83,7 @@ func endpointWarnings(before *snapshot.Live, next *configs.Bundle) []api.Finding
 		"To add one again, run: meridian endpoint create %[1]s/%[3]s location=%[3]s", before.Service.Name, configs.Listed(dropped), dropped[0])
 }
 
-// editLocation applies a request to /v1/locations. Nodes forward these as an api.PlanEdit,
-// which primaries of earlier releases understand too.
+// editLocation applies a request to /v1/locations. Nodes forward these as an api.PlanEdit.
 func (rm *remover) editLocation(l *snapshot.Live, e *api.PlanEdit) (*configs.Bundle, error) {
 	c := api.ResourceChange{Action: api.ActionUpdate, Kind: "location", Name: e.Scale, Set: []api.Assignment{{Key: "sku.capacity", Value: e.To}}}
 	switch {

@@ -68,9 +68,8 @@ func (rs *resumer) replacesPrimary() bool {
 	if reports[h.Writer].LastSeen.After(rs.o.Group.Started().Add(reportTransit)) {
 		return false // both have run at the same time, so this node may have been given the name by mistake
 	}
-	// Nodes of earlier releases do not accept a replacement until an operator forgets the old node.
 	return !slices.ContainsFunc(rs.o.Members.Others(), func(r members.Registration) bool {
-		return !r.Disposable() && (!gossip[r.ID].State.Live() || !r.Supports(intent.FeatureReadiness))
+		return !r.Disposable() && !gossip[r.ID].State.Live()
 	})
 }
 

@@ -43,7 +43,7 @@ func (ld *Loader) retryHeld() {
 }
 
 // retryAfterLoss reloads a service document that is held because of lost nodes, when those are back.
-// It does so once, because a node of an earlier release would die on every attempt.
+// It does so once, because the plan may kill them again.
 func (ld *Loader) retryAfterLoss() {
 	lost, h, l := ld.peers.lost.Load(), ld.failures.held.Load(), ld.o.Publisher.Load()
 	if lost == nil || lost.attempts >= crashloop.MaxCrashes || time.Since(lost.at) < lostRetryDelay {

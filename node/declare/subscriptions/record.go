@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"meridian/cluster"
-	"meridian/cluster/intent"
 	"meridian/gateway/policy/subscription"
 	"meridian/node/base/replica"
 )
@@ -21,7 +20,7 @@ func declare(s *replica.Set) *replica.Table[*subscription.Subscription] {
 		Records: cluster.RecordType[*subscription.Subscription]{
 			Kind: "subscription", Parse: parseSubscription, Displaces: (*subscription.Subscription).Supersedes, MaxKeys: maxNames, MaxBytes: maxBytes,
 		},
-		Policy: replica.Policy{File: "subscriptions", Large: true, Feature: intent.FeatureSubscriptions},
+		Policy: replica.Policy{File: "subscriptions", Large: true},
 		Revoke: revoke,
 		Describe: func(s *subscription.Subscription) replica.Description {
 			d := replica.Description{Type: "subscription", Name: s.Name, Detail: string(s.State)}

@@ -59,22 +59,6 @@ func TestOutageDrill(t *testing.T) {
 	if got := jp.drillReport(t, id); got.Verdict != drill.NotMet || got.Detection.First.After < 2*time.Second || !got.Detection.Last.Known {
 		t.Errorf("got %s, %+v, want not met, and a detection after two probes had timed out", got.Verdict, got.Detection)
 	}
-
-	old := must[[]byte](t)(withoutFeatures(t, jp))
-	must[struct{}](t)(struct{}{}, jp.Base.Registrations.Any.CommitOwn(string(jp.Base.Members.ID()), old))
-	_, err := jp.Decide.Drills.StartDrill(t.Context(), api.DrillOrder{Location: "westus2", Mode: "outage", For: "1m", Force: true}, operatorTerms())
-	wantRefusal(t, "with a node of an earlier release", err, api.Conflict, "release running on jp-1")
-}
-
-// withoutFeatures returns a node's registration as an earlier release writes it.
-func withoutFeatures(t *testing.T, r *member) ([]byte, error) {
-	t.Helper()
-	n, err := r.Base.Members.Find(r.name)
-	if err != nil {
-		t.Fatal(err)
-	}
-	n.Features = nil
-	return n.Encode()
 }
 
 // checkDrillIsNamed checks that health, resolve and status give the drill as the cause.

@@ -71,8 +71,4 @@ func TestProfileDrills(t *testing.T) {
 	terms.Bypass = []string{"liveTraffic"}
 	must[api.Change](t)(us.Declare.Plans.Editor.PutPlan(t.Context(), api.Bundle{Document: others}, "", terms))
 	wait(t, "the end of the removed profile's overrides and drill", func() bool { return len(eu.State.Publisher.Load().Outcome.Effective) == 0 })
-
-	must[struct{}](t)(struct{}{}, eu.Base.Registrations.Any.CommitOwn(string(eu.Base.Members.ID()), must[[]byte](t)(withoutFeatures(t, eu))))
-	_, err = start("pay", "loss")
-	wantRefusal(t, "with a node of an earlier release", err, api.Conflict, "cannot move a single profile")
 }

@@ -47,8 +47,7 @@ type simRegion struct {
 	process *simProcess  // nil while the node is down
 	runs    int          // names the data directory of the next process
 
-	rebuilt    bool // it has lost its disk at some time
-	downgraded bool // it runs as an older release
+	rebuilt bool // it has lost its disk at some time
 }
 
 func (r *simRegion) addresses() []string { return []string{r.host.IP(), r.gateway.IP()} }
@@ -117,11 +116,7 @@ func (s *simulation) writeFile(r *simRegion, name, text string) {
 func (s *simulation) document(number int) string {
 	var locations, profiles strings.Builder
 	for _, r := range s.regions {
-		position := ""
-		if r.index == 0 && number > 0 {
-			position = fmt.Sprintf(", latitude: %v, longitude: -119.85", simNewLatitude)
-		}
-		fmt.Fprintf(&locations, "  - {name: %s, primary: %t, gateways: [{name: gw-%[1]s, addresses: [%[3]s]}]%s}\n", r.name, r.index == 0, r.gateway.IP(), position)
+		fmt.Fprintf(&locations, "  - {name: %s, primary: %t, gateways: [{name: gw-%[1]s, addresses: [%[3]s]}]}\n", r.name, r.index == 0, r.gateway.IP())
 		fmt.Fprintf(&profiles, "  - name: prefer-%s\n    trafficRoutingMethod: Priority\n    endpoints:\n", r.name)
 		for _, e := range slices.Concat(s.regions[r.index:], s.regions[:r.index]) {
 			fmt.Fprintf(&profiles, "      - {name: %s, location: %[1]s}\n", e.name)
@@ -169,9 +164,6 @@ func (s *simulation) start(r *simRegion) {
 			System:    p.system(seedtest.Sources(s.seed, fmt.Sprint(r.name, r.runs))),
 			Published: func(prev, next *snapshot.Live) { s.locked(func() { s.published(p, prev, next) }) },
 		},
-	}
-	if r.downgraded {
-		asOlderRelease(&o)
 	}
 	var err error
 	if p.node, err = node.New(o); !s.noError(err) {

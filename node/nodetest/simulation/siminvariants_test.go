@@ -215,7 +215,7 @@ func (s *simulation) answersOfPeers(r *simRegion) map[*simRegion]simAnswer {
 // state: it must have whatever all reachable peers had when it began to start.
 func (s *simulation) checkFirstAnswers(p *simProcess, began time.Time, peers map[*simRegion]simAnswer) {
 	faults := s.faultsDuring(time.Since(began) + time.Second)
-	reachable, stalePlan, missed := false, !p.region.downgraded, s.allRegions()&^p.answers.disabled
+	reachable, stalePlan, missed := false, true, s.allRegions()&^p.answers.disabled
 	for peer, had := range peers {
 		if peer.serving() {
 			missed &= peer.process.answers.disabled

@@ -2,26 +2,18 @@ package simulation
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"os"
 	"slices"
 	"testing"
 	"time"
 
-	"meridian/admin/api"
 	"meridian/cluster/intent"
-	"meridian/internal/testing/geotest"
 	"meridian/internal/testing/longtest"
-	"meridian/node"
 	"meridian/node/declare/backup"
-	"meridian/node/state/snapshot"
-	"meridian/routing"
-	"meridian/routing/geo"
-	"meridian/routing/geo/rtt"
 )
 
-// This file wipes, restores and downgrades the nodes of a simulation. A disk is only lost
+// This file wipes and restores the nodes of a simulation. A disk is only lost
 // once its contents are elsewhere too, so every acknowledged change must survive.
 
 // simBackup is a backup that the operator has taken.
@@ -37,7 +29,7 @@ func (s *simulation) recoverySteps() {
 	s.backUp(s.anyRegion())
 	s.changePlan(s.anyRegion())
 	for range 3 {
-		pick(s.rand, s.wipe, s.restoreOne, s.restoreAll, s.downgrade)(s.anyRegion())
+		pick(s.rand, s.wipe, s.restoreOne, s.restoreAll)(s.anyRegion())
 		for range 8 {
 			pick(s.rand, steps...)(s.anyRegion())
 			s.pass(s.duration(0, 3*time.Second))
@@ -144,50 +136,6 @@ func (s *simulation) within(limit time.Duration, failure string, done func() boo
 	}
 }
 
-// downgrade restarts a node as a release that can compile only the first plan, until the
-// faults end. The other nodes must report it.
-func (s *simulation) downgrade(r *simRegion) {
-	if r.rebuilt || !s.endFaults() { // a rebuilt node may have no plan to fall back to
-		return
-	}
-	s.crash(r)
-	s.logf("%s is downgraded", r.name)
-	r.downgraded, s.lastVersion[r.index] = true, intent.PlanVersion{}
-	s.start(r)
-	other := s.regions[(r.index+1)%len(s.regions)]
-	s.within(simRejoin, "the outdated node is not reported", func() bool {
-		return other.process.answers.plan.number == 0 || slices.ContainsFunc(s.problems(other), func(p api.Problem) bool {
-			return p.Code == "plan_outdated" && p.Subject == "node/"+r.name
-		})
-	})
-}
-
-func (s *simulation) upgrade(r *simRegion) {
-	if r.downgraded {
-		s.within(time.Minute, r.name+" neither starts nor stops", func() bool { return r.process == nil || r.serving() })
-		s.crash(r)
-		s.logf("%s is upgraded", r.name)
-		r.downgraded = false
-	}
-}
-
-// simNewLatitude stands for a setting that an older release rejects. All plans but the first have it.
-const simNewLatitude = 47.25
-
-type olderAtlas struct{ geotest.Atlas }
-
-func (a olderAtlas) Table(places []geo.Place, l *geo.LatencyTable, learned *rtt.Table) (*routing.ClientTable, error) {
-	if slices.ContainsFunc(places, func(p geo.Place) bool { return p.Coordinates != nil && p.Coordinates.Latitude == simNewLatitude }) {
-		return nil, errors.New("unknown setting")
-	}
-	return a.Atlas.Table(places, l, learned)
-}
-
-func asOlderRelease(o *node.Options) {
-	o.Test.Atlas = func(geo.Options) (snapshot.Atlas, error) { return olderAtlas{}, nil }
-	o.Test.Features = []intent.Feature{intent.FeatureOutageDrills, intent.FeatureDrillReports}
-}
-
 // Each action runs once with the primary and once with another node, whatever the seeds draw.
 func TestRecoveryActions(t *testing.T) {
 	longtest.Mark(t)
@@ -196,7 +144,7 @@ func TestRecoveryActions(t *testing.T) {
 			simulate(t, 1, source, func(s *simulation) {
 				s.backUp(s.regions[2])
 				s.override(s.regions[0], s.regions[1], true)
-				for _, action := range []func(*simRegion){s.downgrade, s.wipe, s.restoreOne, s.restoreAll} {
+				for _, action := range []func(*simRegion){s.wipe, s.restoreOne, s.restoreAll} {
 					s.changePlan(s.regions[0])
 					action(s.regions[region])
 				}

@@ -24,7 +24,7 @@ var (
 	simSeeds = flag.Uint64("seeds", 0, "number of simulations (default 1 with -short, otherwise 4)")
 	simLogs  = flag.Bool("logs", false, "include the logs of the nodes in the steps of a failed simulation")
 
-	simRecovery = flag.Bool("recovery", false, "wipe, restore and downgrade nodes with every seed, instead of one in seven")
+	simRecovery = flag.Bool("recovery", false, "wipe and restore nodes with every seed, instead of one in seven")
 )
 
 func TestSimulation(t *testing.T) {
@@ -140,7 +140,6 @@ func (s *simulation) endFaults() bool {
 	s.heal()
 	s.unlocked(s.calls.Wait)
 	for _, r := range s.regions {
-		s.upgrade(r)
 		if r.process != nil {
 			r.process.crashPending = false
 		}

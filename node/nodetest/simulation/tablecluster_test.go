@@ -44,7 +44,6 @@ type tableCluster struct {
 type tableNode struct {
 	cluster  *tableCluster
 	ip, dir  string
-	older    bool // it has no features
 	badDisk  atomic.Bool
 	handlers map[string]cluster.Handler
 	group    *lifecycle.Group
@@ -98,9 +97,7 @@ func (c *tableCluster) open(n *tableNode) {
 		},
 	}))
 	n.set = must[*replica.Set](c.T)(replica.New(replica.Options{Name: n.ip, Label: "test", Pinned: true, Group: n.group, State: n.state, Logger: log}))
-	if !n.older || c.declared.Feature == "" {
-		n.table = c.declared.In(n.set)
-	}
+	n.table = c.declared.In(n.set)
 	if len(damage.All()) > 0 {
 		c.Errorf("%s found %+v", n.ip, damage.All())
 	}
@@ -109,9 +106,6 @@ func (c *tableCluster) open(n *tableNode) {
 func (c *tableCluster) start(n *tableNode) {
 	c.open(n)
 	self := intent.Node{ID: intent.NodeID(n.set.ID()), Name: n.ip, Roles: []string{intent.RoleDNS, intent.RoleGateway}, State: intent.Active}
-	if !n.older {
-		self.Features = intent.Features()
-	}
 	c.registry.Store(n.ip, self)
 	others := func() (out []intent.Node) {
 		for ip, other := range c.registry.Range {

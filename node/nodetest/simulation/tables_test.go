@@ -23,7 +23,7 @@ func TestTables(t *testing.T) {
 	longtest.MarkUnlessRace(t)
 	for _, table := range declaredTables(t) {
 		for name, scenario := range map[string]func(c *tableCluster, a, b *tableNode){
-			"restart": tableRestart, "partition": tablePartition, "wrong clock": tableWrongClock, "older peer": tableOlderPeer,
+			"restart": tableRestart, "partition": tablePartition, "wrong clock": tableWrongClock,
 			"slow disk": tableSlowDisk, "author removed": tableAuthorRemoved,
 			"full disk": tableBadDisk(func(*atomic.Bool) error { return syscall.ENOSPC }),
 			"frozen disk": tableBadDisk(func(bad *atomic.Bool) error {
@@ -109,24 +109,6 @@ func tableWrongClock(c *tableCluster, a, b *tableNode) {
 			}
 		}
 	}
-}
-
-func tableOlderPeer(c *tableCluster, a, b *tableNode) {
-	c.stop(b)
-	b.older = true
-	c.start(b)
-	c.heal()
-	if c.declared.Feature != "" && !a.table.MustStore(nil) {
-		c.Error("a node that does not know the table counts as a second copy")
-	}
-	if change := c.commit(a, 1); len(change.Missing) > 0 {
-		c.Errorf("the change waits for %+v", change.Missing)
-	}
-	c.stop(b)
-	b.older = false
-	c.start(b)
-	c.heal()
-	c.want("after the upgrade", true, b)
 }
 
 func tableSlowDisk(c *tableCluster, a, b *tableNode) {

@@ -115,7 +115,7 @@ func (c *testCluster) add(configure func(*testNode)) *testNode {
 	defer c.mu.Unlock()
 	name := fmt.Sprint("n", len(c.nodes))
 	n := &testNode{c: c, Node: Node{
-		ID: cluster.NodeID(name), Name: name, Location: routing.LocationName("at-" + name), NameServer: true, Supported: true,
+		ID: cluster.NodeID(name), Name: name, Location: routing.LocationName("at-" + name), NameServer: true,
 	}}
 	configure(n)
 	c.nodes = append(c.nodes, n)
@@ -255,8 +255,6 @@ func (n *testNode) known() []*testNode {
 	for _, other := range nodes {
 		switch {
 		case other.side != n.side:
-		case !other.Supported:
-			n.heard[other] = testReport{at: time.Now()}
 		case other.service != nil:
 			n.heard[other] = testReport{nodereport.Latency{Table: other.service.version(), Measuring: other.Measuring}, time.Now()}
 		}
@@ -298,9 +296,6 @@ func (n *testNode) Call(ctx context.Context, id cluster.NodeID, method string, b
 		}
 		delay = to.delay
 		damageRequest, damageReply = to.corrupts && method == string(callPut), n.corrupts && method == string(callGet)
-		if !to.Supported {
-			n.c.t.Errorf("%s called %s of %s, which runs an older release", n.Name, method, to.Name)
-		}
 	})
 	select {
 	case <-time.After(testLatency + delay):

@@ -23,7 +23,6 @@ type Node struct {
 	Name       string
 	Location   routing.LocationName
 	NameServer bool
-	Supported  bool // its release has learned latency; other nodes are never called
 	Leaving    bool // it is shutting down
 	Reachable  bool // its last report is recent
 
@@ -53,7 +52,7 @@ func (nodes nodeList) find(id cluster.NodeID) Node {
 
 // peers returns the nodes that self can call.
 func (nodes nodeList) peers(self cluster.NodeID) nodeList {
-	return slices.DeleteFunc(slices.Clone(nodes), func(n Node) bool { return n.ID == self || !n.Supported || !n.Reachable })
+	return slices.DeleteFunc(slices.Clone(nodes), func(n Node) bool { return n.ID == self || !n.Reachable })
 }
 
 // newest returns the highest version that a reachable node has.
@@ -79,13 +78,7 @@ func (nodes nodeList) nextNumber(previous nodereport.TableVersion) uint64 {
 // enough, so that the survivor of two nodes is not outranked when the other returns.
 // A node that knows no other may be a new one that has yet to find its cluster.
 func (nodes nodeList) confirms(inContact int) bool {
-	supported := 0
-	for _, n := range nodes {
-		if n.Supported {
-			supported++
-		}
-	}
-	return len(nodes) > 1 && 2*inContact >= supported
+	return len(nodes) > 1 && 2*inContact >= len(nodes)
 }
 
 // measuring returns the locations that measure their clients.
@@ -109,8 +102,7 @@ func (nodes nodeList) learner(owners members.Owners) (Node, bool) {
 		func(Node) bool { return true },
 	} {
 		ids := owners.Candidates(members.WholeCluster, func(r members.Registration, report members.Report) bool {
-			n := nodes.find(r.ID)
-			return report.Hash != "" && n.Supported && suitable(n)
+			return report.Hash != "" && suitable(nodes.find(r.ID))
 		})
 		if len(ids) > 0 {
 			return nodes.find(ids[0]), true

@@ -65,22 +65,22 @@ func TestEveryChangeOfRoutesIsPublished(t *testing.T) {
 }
 
 func TestChoiceOfLearner(t *testing.T) {
-	e := members.Election{Reports: map[cluster.NodeID]members.Report{}}
-	for i, id := range []cluster.NodeID{"old", "leaving", "gateway", "ns"} {
-		e.Nodes = append(e.Nodes, members.Registration{ID: id})
-		e.Reports[id] = members.Report{Report: nodereport.Report{Hash: "plan", Started: time.Unix(int64(i), 0)}}
-	}
-	old, gateway := Node{ID: "old", NameServer: true}, Node{ID: "gateway", Supported: true}
-	leaving, ns := Node{ID: "leaving", Supported: true, NameServer: true, Leaving: true}, Node{ID: "ns", Supported: true, NameServer: true}
+	gateway := Node{ID: "gateway"}
+	leaving, ns := Node{ID: "leaving", NameServer: true, Leaving: true}, Node{ID: "ns", NameServer: true}
 	for _, test := range []struct {
 		nodes nodeList
 		want  cluster.NodeID
 	}{
-		{nodeList{old, leaving, gateway, ns}, "ns"},
-		{nodeList{old, leaving, gateway}, "gateway"},
-		{nodeList{old, leaving}, "leaving"},
-		{nodeList{old}, ""},
+		{nodeList{leaving, gateway, ns}, "ns"},
+		{nodeList{leaving, gateway}, "gateway"},
+		{nodeList{leaving}, "leaving"},
+		{nil, ""},
 	} {
+		e := members.Election{Reports: map[cluster.NodeID]members.Report{}}
+		for i, n := range test.nodes {
+			e.Nodes = append(e.Nodes, members.Registration{ID: n.ID})
+			e.Reports[n.ID] = members.Report{Report: nodereport.Report{Hash: "plan", Started: time.Unix(int64(i), 0)}}
+		}
 		if got, _ := test.nodes.learner(e); got.ID != test.want {
 			t.Errorf("learner of %v: got %q, want %q", test.nodes, got.ID, test.want)
 		}
@@ -401,23 +401,6 @@ func TestLargeTableCrossesRegionsOnce(t *testing.T) {
 		c.expect(entries, c.nodes...)
 		if got := c.countCalls(func(call testCall) bool { return call.bytes > smallTable && call.from.Location != call.to.Location }); got != 2 {
 			t.Errorf("got %d transfers between locations, want 2", got)
-		}
-	})
-}
-
-func TestOlderReleases(t *testing.T) {
-	inCluster(t, 2, func(c *testCluster, nodes []*testNode) {
-		c.add(func(n *testNode) { n.Supported = false })
-		c.add(func(n *testNode) { n.Supported, n.NameServer = false, false })
-		nodes[1].reset() // Call fails the test if they are called
-		nodes[1].post(1)
-		c.expect(1, nodes...)
-		if got, want := nodes[1].problemCodes(), []string{"warning latency_unsupported node/n2"}; !slices.Equal(got, want) {
-			t.Errorf("got problems %v, want %v", got, want)
-		}
-		c.locked(func() { c.settings.Mode = configs.LearnObserve })
-		if got := nodes[1].problemCodes(); got != nil {
-			t.Errorf("observing: got problems %v, want none", got)
 		}
 	})
 }

@@ -45,7 +45,7 @@ func (s *Service) State() State {
 	for _, n := range nodes {
 		state.Nodes = append(state.Nodes, NodeState{
 			Name: n.Name, Location: n.Location, Reachable: n.Reachable,
-			Version: n.Table.Number, Current: n.Supported && n.Table == newest,
+			Version: n.Table.Number, Current: n.Table == newest,
 		})
 	}
 	slices.SortFunc(state.Nodes, func(a, b NodeState) int { return cmp.Compare(a.Name, b.Name) })
@@ -62,7 +62,7 @@ type lag struct {
 func (s *Service) trackLags(nodes nodeList) {
 	before, lags, newest := *s.lags.Load(), map[cluster.NodeID]lag{}, nodes.newest()
 	for _, n := range nodes {
-		if !n.Supported || !n.Reachable || n.Table == newest {
+		if !n.Reachable || n.Table == newest {
 			continue
 		}
 		l, known := before[n.ID]
@@ -82,12 +82,7 @@ func (s *Service) Problems() (problems []api.Problem) {
 	}
 	nodes, lags := s.nodes(), *s.lags.Load()
 	for _, n := range nodes {
-		switch l, behind := lags[n.ID]; {
-		case !n.NameServer:
-		case !n.Supported:
-			problems = append(problems, api.NewProblem(catalogue.LatencyUnsupported, "node/"+n.Name,
-				"geo.learn is apply, but name server %s runs an older release that ignores learned latency; upgrade it", n.Name))
-		case behind && l.version == n.Table && time.Since(l.since) >= maxLag:
+		if l, behind := lags[n.ID]; n.NameServer && behind && l.version == n.Table && time.Since(l.since) >= maxLag {
 			problems = append(problems, api.NewProblem(catalogue.LatencyTableDiffers, "node/"+n.Name,
 				"name server %s has version %d of the learned latency table instead of version %d, so its answers may differ",
 				n.Name, n.Table.Number, nodes.newest().Number).From(api.Instant(l.since)))

@@ -181,9 +181,8 @@ func TestLeavingGateway(t *testing.T) {
 	f.want(t, autoscale.Capacity, [5]float64{5, 100, 20, 80, 2}, [5]float64{10, 20, 20, 20, 1}, [5]float64{15, 20, 20, 20, 1})
 }
 
-// TestOlderNode: a gateway of a version that does not measure has its requests
-// counted.
-func TestOlderNode(t *testing.T) {
+// A gateway that has measured no load still has its requests counted.
+func TestReportWithoutLoad(t *testing.T) {
 	t.Parallel()
 	f := newFleet(autoscale.Capacity, autoscale.Requests)
 	f.run(11, func(i int) {

@@ -13,8 +13,7 @@ import (
 	"meridian/node/base/members/rpc"
 )
 
-// callAddresses returns the fresh addresses that a node's resolver has for some names. Nodes before
-// 0.5.0 do not have it.
+// callAddresses returns the fresh addresses that a node's resolver has for some names.
 const callAddresses rpc.Method[[]dnswire.Name, sharedAddresses] = "addresses"
 
 type sharedAddresses map[dnswire.Name][2]resolver.Shared

@@ -1,11 +1,9 @@
 package observer
 
 import (
-	"slices"
 	"time"
 
 	"meridian/cluster"
-	"meridian/cluster/intent"
 	"meridian/healthprobe"
 	"meridian/internal/network/arrivals"
 	"meridian/node/base/members"
@@ -57,7 +55,7 @@ func (ob *Observer) followSilence(l *snapshot.Live, now time.Time) {
 	ob.prober.SetSurroundings(healthprobe.Surroundings{
 		Peers: ob.hasPeers(), Silent: len(speaking) < len(all), Serving: ob.opts.Serving != nil && ob.opts.Serving(),
 		Peered: peered, Returned: returned, NameServers: nameServersOutside(ob.opts.Location, l.Service, nodes),
-		StandbyID: ob.standbyID(l, nodes),
+		StandbyID: ob.standbyID(l),
 	})
 	ob.followPeered(l, peered, now)
 	if !ob.lag.lagged.Equal(now) { // a late tick makes all reports look overdue
@@ -84,9 +82,8 @@ func targetsOfSuspects(
 }
 
 // standbyID returns healthprobe.Surroundings.StandbyID.
-func (ob *Observer) standbyID(l *snapshot.Live, nodes []members.Registration) string {
-	old := func(n members.Registration) bool { return !n.Supports(intent.FeatureProbeStandby) }
-	if !l.Service.ProbeStandby || slices.ContainsFunc(nodes, old) {
+func (ob *Observer) standbyID(l *snapshot.Live) string {
+	if !l.Service.ProbeStandby {
 		return ""
 	}
 	return string(ob.rows.Any.ID())

@@ -26,8 +26,7 @@ const Interval = 10 * time.Second
 
 const timeout = 2 * time.Second
 
-// callReached returns the name servers in other locations that answered a node's last queries. Nodes
-// before 0.5.0 do not have it.
+// callReached returns the name servers in other locations that answered a node's last queries.
 const callReached rpc.Method[rpc.None, []netip.Addr] = "reachedNameServers"
 
 // Options configures a Checker.

@@ -3,7 +3,6 @@ package readiness
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"meridian/cluster/intent"
@@ -23,14 +22,10 @@ const (
 
 func roles() []Scope { return []Scope{Gateway, NameServer} }
 
-// CertificatePrefix begins the key of the Need for a valid certificate. The host name follows.
-const CertificatePrefix = "certificate/"
-
 // Need is something that a node requires and does not have. The pods of a backend and the keys that sign
 // JWTs are Local needs, so a gateway waits for them only if another in its location has them.
 type Need struct {
-	// Key is the same on all nodes. It should be the subject of the matching status problem,
-	// because that is how nodes of earlier releases report it.
+	// Key is the same on all nodes.
 	Key   string
 	Scope Scope
 	Why   string // a clause such as "it cannot use the secret db"
@@ -57,13 +52,11 @@ type node struct {
 	seen     time.Time // time of its last report
 
 	plan     intent.PlanVersion
-	refused  bool // it has failed to apply a newer plan
+	refused  bool // it is this node, and has failed to apply a newer plan
 	outdated bool // a newer plan exists, and the node has had enough time to apply it
 	missing  []Need
 	starting bool // its gateway has not served since the node started
 	aside    map[Scope]Reason
-
-	invalidCertificate bool // it runs an earlier release, which does not say for which names
 
 	inactive bool // it is leaving, or its location is not in the plan
 	down     bool // the health status of its gateway is down
@@ -133,7 +126,6 @@ func (n *node) worseThan(role Scope, other *node) bool {
 // supplies reports whether n has something that another node must wait for.
 func (n *node) supplies(role Scope, other *node, m Need) bool {
 	mayLack := n.lacks(m.Key) || len(n.missing) >= maxNeeds // a full list may have been cut
-	mayLack = mayLack || n.invalidCertificate && strings.HasPrefix(m.Key, CertificatePrefix)
 	if mayLack || m.Local && n.location != other.location {
 		return false
 	}

@@ -106,8 +106,8 @@ func TestHistory(t *testing.T) {
 		"a refused plan":          {{0, old, old, ""}, {1, []trait{plan(4), func(n *node) { n.refused = true }}, nil, "a"}},
 		"a restart":               {{0, old, nil, "a"}, {1, nil, nil, ""}},
 		"a promotion":             {{0, nil, []trait{func(n *node) { n.plan.Term++ }}, ""}},
-		"an earlier release":      {{0, nil, old, ""}, {10, nil, old, "b"}, {11, nil, nil, ""}},
-		"a downgrade":             {{0, nil, planless, ""}, {10, nil, planless, "b"}},
+		"a peer that is behind":   {{0, nil, old, ""}, {10, nil, old, "b"}, {11, nil, nil, ""}},
+		"a peer without a plan":   {{0, nil, planless, ""}, {10, nil, planless, "b"}},
 		"delayed reports":         {{0, nil, silent, ""}, {60, nil, silent, ""}},
 		"a new cluster":           {{0, incomplete, incomplete, ""}, {1, incomplete, nil, ""}, {11, incomplete, nil, "a"}},
 		"a new node":              {{0, incomplete, nil, "a"}, {1, secretless, nil, "a"}, {2, nil, nil, ""}, {3, secretless, nil, ""}, {60, secretless, nil, ""}},
@@ -128,20 +128,9 @@ func TestHistory(t *testing.T) {
 	}
 }
 
-// An upgrade does not wait for a secret that the nodes of the earlier release lack too.
-func TestEarlierRelease(t *testing.T) {
-	r := members.Registration{Node: intent.Node{Name: "b", State: intent.Active, Roles: []string{intent.RoleGateway}}}
-	for subject, want := range map[string]string{"secret/a": "", "secret/b": "secret/a"} {
-		report := members.Report{Report: nodereport.Report{Term: 1, Seq: 5, Hash: "5", Critical: []nodereport.OwnProblem{{Subject: subject}}}}
-		if got := decide(Gateway, nodeWith("a", starting, noSecret), []*node{describePeer(r, &report, nil)}); got.Text != want {
-			t.Errorf("the peer reports %s: got the reason %q, want %q", subject, got.Text, want)
-		}
-	}
-}
-
 // A gateway with an expired certificate stands aside only for one that has a valid certificate.
 func TestExpiredCertificate(t *testing.T) {
-	const key = CertificatePrefix + "www.example.com"
+	const key = "certificate/www.example.com"
 	r := members.Registration{Node: intent.Node{Name: "b", State: intent.Active, Roles: []string{intent.RoleGateway}}}
 	expiredFile := []nodereport.OwnProblem{{Code: "certificate_expired", Subject: "certificate//etc/tls.crt"}}
 	for name, tt := range map[string]struct {
@@ -149,11 +138,9 @@ func TestExpiredCertificate(t *testing.T) {
 		own       []nodereport.OwnProblem
 		aside     bool
 	}{
-		"valid":                       {nodereport.Readiness{ChecksDates: true}, nil, true},
-		"expired too":                 {nodereport.Readiness{ChecksDates: true, Missing: []nodereport.Need{{Key: key}}}, expiredFile, false},
-		"an unused file has expired":  {nodereport.Readiness{ChecksDates: true}, expiredFile, true},
-		"an earlier release, valid":   {nodereport.Readiness{}, nil, true},
-		"an earlier release, expired": {nodereport.Readiness{}, expiredFile, false},
+		"valid":                      {nodereport.Readiness{}, nil, true},
+		"expired too":                {nodereport.Readiness{Missing: []nodereport.Need{{Key: key}}}, expiredFile, false},
+		"an unused file has expired": {nodereport.Readiness{}, expiredFile, true},
 	} {
 		report := members.Report{Report: nodereport.Report{Term: 1, Seq: 5, Hash: "5", Readiness: tt.readiness, Own: tt.own}}
 		self := nodeWith("a", lacking(Need{Key: key, Scope: Gateway}))

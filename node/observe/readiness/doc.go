@@ -6,7 +6,7 @@
 // that is already serving first gets time to catch up (history.go). Both files are pure.
 //
 // Each node decides for itself and reports the result. The others follow that report, and
-// also check the node's plan, because earlier releases never stand aside.
+// also check the node's plan, because it may not know that it is behind.
 //
 // The Tracker publishes the result as one State. The readiness path, the gateway, the name
 // server, the DNS answers and the status all read it.

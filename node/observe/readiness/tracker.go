@@ -199,25 +199,15 @@ func describe(r intent.Node, l *snapshot.Live) *node {
 	return n
 }
 
-func isAboutDates(p nodereport.OwnProblem) bool {
-	return p.Code == catalogue.CertificateExpired || p.Code == catalogue.CertificateNotYetValid
-}
-
 func describePeer(r members.Registration, report *members.Report, l *snapshot.Live) *node {
 	n, own := describe(r.Node, l), &report.Readiness
-	n.seen, n.plan, n.refused = report.LastSeen, report.Plan(), report.Refused != "" && !r.Supports(intent.FeatureReadiness)
+	n.seen, n.plan = report.LastSeen, report.Plan()
 	n.inactive, n.starting = r.State != intent.Active || report.Unassigned, own.Starting
 	if own.Gateway != "" || own.NameServer != "" {
 		n.aside = map[Scope]Reason{Gateway: {Text: own.Gateway}, NameServer: {Text: own.NameServer}}
 	}
 	for _, m := range own.Missing[:min(len(own.Missing), maxNeeds)] {
 		n.missing = append(n.missing, Need{Key: m.Key, Scope: Scope(m.Scope)})
-	}
-	n.invalidCertificate = !own.ChecksDates && slices.ContainsFunc(slices.Concat(report.Own, report.Critical), isAboutDates)
-	if !r.Supports(intent.FeatureReadiness) {
-		for _, p := range slices.Concat(report.Own, report.Critical) {
-			n.missing = append(n.missing, Need{Key: p.Subject})
-		}
 	}
 	return n
 }

@@ -55,7 +55,7 @@ func (n *testNode) restart(identity string) {
 	n.t.Cleanup(func() { log.Close(); store.Stop(context.Background()) })
 	n.Copies = New(Options{
 		Node: "a", Chain: identity, Log: log, Store: store, Replicator: n, Group: lifecycle.New(logger), Logger: logger,
-		States: func() map[string]string { return map[string]string{"b": api.AuditNodeOlderRelease} },
+		States: func() map[string]string { return map[string]string{"b": api.AuditNodeUnreachable} },
 	})
 }
 
@@ -243,8 +243,8 @@ func TestPages(t *testing.T) {
 	if n.index.cached[oldest] != cached {
 		t.Error("the oldest segment was read for the newest page")
 	}
-	if page.Nodes[0].State != api.AuditNodeGone || !strings.Contains(fmt.Sprint(page.Notes), "b runs an earlier") {
-		t.Errorf("got %+v and %q, want a node that is gone and an older one", page.Nodes, page.Notes)
+	if page.Nodes[0].State != api.AuditNodeGone || !strings.Contains(fmt.Sprint(page.Notes), "b is unreachable") {
+		t.Errorf("got %+v and %q, want a node that is gone and an unreachable one", page.Nodes, page.Notes)
 	}
 }
 

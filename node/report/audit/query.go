@@ -95,8 +95,6 @@ func (c *Copies) nodes(all chains, only string) (out []api.AuditNode) {
 func (c *Copies) incomplete(n api.AuditNode, own api.AuditHead, failed []string) string {
 	upToDate := func(chain api.AuditChain) bool { return chain.ID == c.opts.Chain && chain.Head.Seq >= own.Seq }
 	switch {
-	case n.State == api.AuditNodeOlderRelease:
-		return "runs an earlier release, which does not copy its audit log; connect to it to list its entries"
 	case n.State == api.AuditNodeUnreachable:
 		return "is unreachable, so its latest entries may be missing"
 	case slices.Contains(failed, n.Name) && c.index.log.Writable():

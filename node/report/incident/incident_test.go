@@ -16,7 +16,6 @@ import (
 	"meridian/internal/storage/segmentlog"
 	"meridian/internal/testing/longtest"
 	"meridian/node/base/history"
-	"meridian/node/base/members"
 	"meridian/node/state/snapshot"
 	"meridian/routing"
 )
@@ -81,7 +80,6 @@ func (c *cluster) reader(s *history.Store) *Reader {
 			return s.Log(name), true
 		},
 		Events: func(context.Context, api.EventQuery) (api.Events, error) { return api.Events{Events: c.events}, nil },
-		Nodes:  func() []members.Registration { return nil },
 		Live:   func() *snapshot.Live { return nil },
 	})
 }

@@ -12,12 +12,10 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"meridian/admin/api"
-	"meridian/cluster/intent"
 	"meridian/internal/drill"
 	"meridian/internal/panics"
 	"meridian/internal/storage/segmentlog"
 	"meridian/node/base/history"
-	"meridian/node/base/members"
 	"meridian/node/state/snapshot"
 	"meridian/routing"
 )
@@ -34,7 +32,6 @@ const (
 type ReaderOptions struct {
 	Refresh func(ctx context.Context, s history.Stream, since, until time.Time) (log *segmentlog.Log, complete bool)
 	Events  func(context.Context, api.EventQuery) (api.Events, error)
-	Nodes   func() []members.Registration
 	Live    func() *snapshot.Live
 }
 
@@ -93,11 +90,6 @@ func (r *Reader) refresh(ctx context.Context, q *query) {
 	running.Wait()
 	if !complete[0] || !complete[1] {
 		q.note("This node may not have copied all traffic counts from the other nodes yet.")
-	}
-	for _, n := range r.opts.Nodes() {
-		if !n.Supports(intent.FeatureHistory) {
-			q.note("Node %s runs an older release, which does not record its traffic.", n.Name)
-		}
 	}
 }
 

@@ -381,7 +381,7 @@ func TestManyIncidents(t *testing.T) {
 		t.Errorf("got %d bytes with %d of %d incidents, want all in %d", size, len(short.incidents()), len(m.incidents()), maxEncoded)
 	}
 	if short.Overrides == nil || short.Drills == nil || short.Open == nil {
-		t.Error("got a nil map, to which earlier releases would write")
+		t.Error("got a nil map, which a receiver may write to")
 	}
 }
 

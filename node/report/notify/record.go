@@ -9,8 +9,7 @@ import (
 	"meridian/cluster"
 )
 
-// record holds what has already been announced, and the send queue. All releases read it, and
-// those before 0.5.0 ignore Sender and Unlisted.
+// record holds what has already been announced, and the send queue.
 type record struct {
 	Since     time.Time            `json:"since"`  // earlier changes are not announced
 	Overrides map[string]time.Time `json:"orders"` // recently announced overrides and their times

@@ -114,16 +114,11 @@ func (t *Timeline) searchMemory(s *search) {
 
 // notes explains what the state of the cluster and the plan mean for a query.
 func (t *Timeline) notes(q api.EventQuery) (out []string) {
-	var older, unreachable []string
+	var unreachable []string
 	for _, m := range t.opts.Members() {
-		if m.NoHistory {
-			older = append(older, m.Name)
-		} else if m.Unreachable {
+		if m.Unreachable {
 			unreachable = append(unreachable, m.Name)
 		}
-	}
-	if len(older) > 0 {
-		out = append(out, "nodes of an earlier release record no history: "+configs.Listed(older))
 	}
 	if len(unreachable) > 0 {
 		out = append(out, "the latest events of unreachable nodes may be missing: "+configs.Listed(unreachable))

@@ -39,7 +39,6 @@ type Options struct {
 type Member struct {
 	Name, Location string
 	Unreachable    bool
-	NoHistory      bool      // it runs an earlier release
 	Silent         time.Time // its last report, if the next one is overdue
 }
 

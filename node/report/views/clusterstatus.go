@@ -69,7 +69,7 @@ func (vw *Views) clusterProblems(l *snapshot.Live) []api.Problem {
 		add(catalogue.LocationNeverChosen, "routing/"+string(l.NeverChosen[i].Location), "%s", l.NeverChosen[i].Message)
 	}
 	overrideProblems(l, add)
-	out = append(out, liveView{l}.steeringStops(vw.o.Registry.Registered())...)
+	out = append(out, liveView{l}.steeringStops()...)
 	out = append(out, liveView{l}.activations()...)
 	vw.nodeCountProblems(l, add)
 	return out

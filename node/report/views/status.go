@@ -95,7 +95,7 @@ func (vw *Views) collectProblems(ctx context.Context, l *snapshot.Live) []api.Pr
 	out := slices.Concat(
 		liveView{l}.disabledProblems(vw.recentlyQueried()), vw.addProbeDetails(l, liveView{l}.problems()),
 		liveView{l}.mismatches(vw.o.Snapshots.Decisions(), vw.matrixRows(l)), vw.o.Plans.RejectionProblems(l),
-		vw.checkConflicts(l), liveView{l}.notChecked(),
+		liveView{l}.notChecked(),
 		vw.clusterProblems(l), liveView{l}.diversions(), liveView{l}.boundaryProblems(), vw.proberProblems(l),
 		vw.o.Problems.All(), vw.outages(ctx, l), vw.o.FindProblems(l),
 	)

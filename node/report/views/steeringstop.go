@@ -4,18 +4,13 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster/intent"
 	"meridian/internal/catalogue"
-	"meridian/node/base/members"
 	"meridian/node/base/problems"
 	"meridian/routing"
 )
 
-// steeringStops reports the overrides that stop automatic steering, and the nodes that ignore them.
-// They do not affect the exit code of status, so that a rolling upgrade of those nodes can continue.
-func (l liveView) steeringStops(nodes []members.Registration) (out []api.Problem) {
-	add, except := problems.Collect(&out), ""
-	if old := members.IgnoringSteeringStop(nodes); len(old) > 0 {
-		except = ", but the release running on " + problems.Abbreviate(old) + " ignores that and continues to move traffic"
-	}
+// steeringStops reports the overrides that stop automatic steering.
+func (l liveView) steeringStops() (out []api.Problem) {
+	add := problems.Collect(&out)
 	for t := range l.Outcome.Effective {
 		if _, inPlan := l.PlanText(t); t.Property != intent.SteeringStopped || !inPlan {
 			continue
@@ -25,8 +20,8 @@ func (l liveView) steeringStops(nodes []members.Registration) (out []api.Problem
 			scope, command = "profile "+profile, command+" "+profile
 		}
 		if h := l.SteeringStop(t.Object); h != nil {
-			add(catalogue.SteeringStopped, string(t.Object), "automatic steering of %s is stopped%s%s. To resume it, run: %s",
-				scope, l.describeOverride(h), except, command)
+			add(catalogue.SteeringStopped, string(t.Object), "automatic steering of %s is stopped%s. To resume it, run: %s",
+				scope, l.describeOverride(h), command)
 		}
 	}
 	return sorted(out)

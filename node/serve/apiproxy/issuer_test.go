@@ -8,21 +8,19 @@ import (
 
 func TestSeverityOfIssuerMismatch(t *testing.T) {
 	for _, tt := range []struct {
-		rejected, upgrading bool
-		want                string
-	}{{false, false, "info"}, {false, true, "warning"}, {true, false, "critical"}} {
+		rejected bool
+		want     string
+	}{{false, "info"}, {true, "critical"}} {
 		c := jwt.APIConflict{API: "a", Rejected: tt.rejected}
 		c.Issuer, c.Published = "https://a.test", "https://b.test"
-		if got := issuerProblems([]jwt.APIConflict{c}, tt.upgrading); len(got) != 1 || got[0].Severity != tt.want {
+		if got := issuerProblems([]jwt.APIConflict{c}); len(got) != 1 || got[0].Severity != tt.want {
 			t.Errorf("%+v: got %v", tt, got)
 		}
 	}
 }
 
-func TestAnyTenantFailsStatusOnlyDuringAnUpgrade(t *testing.T) {
-	for upgrading, want := range map[bool]string{false: "info", true: "warning"} {
-		if got := issuerProblems([]jwt.APIConflict{{API: "a"}}, upgrading); len(got) != 1 || got[0].Severity != want {
-			t.Errorf("upgrading = %t: got %v, want %s", upgrading, got, want)
-		}
+func TestAnyTenantIsOnlyANote(t *testing.T) {
+	if got := issuerProblems([]jwt.APIConflict{{API: "a"}}); len(got) != 1 || got[0].Severity != "info" {
+		t.Errorf("got %v, want one note", got)
 	}
 }

@@ -24,20 +24,16 @@ func (s *Server) RefreshKeys() {
 }
 
 // issuerProblems reports the APIs whose identity provider publishes an unexpected issuer, or one
-// for every tenant. Both may be intended, so they are only notes until a token is rejected, or
-// while other nodes run a release that treats them differently.
-func issuerProblems(conflicts []jwt.APIConflict, upgrading bool) (out []api.Problem) {
+// for every tenant. Both may be intended, so they are only notes until a token is rejected.
+func issuerProblems(conflicts []jwt.APIConflict) (out []api.Problem) {
 	for _, c := range conflicts {
-		severity := catalogue.Info
-		if upgrading {
-			severity = catalogue.Warning
-		}
 		if c.Issuer == "" {
 			out = append(out, api.NewProblem(catalogue.JWTAnyTenant, "api/"+c.API,
 				"API %s accepts tokens from every tenant of the issuer %.200q; in its <validate-jwt>, %s",
-				c.API, c.Published, policy.TenantAdvice).As(severity))
+				c.API, c.Published, policy.TenantAdvice))
 			continue
 		}
+		severity := catalogue.Info
 		if c.Rejected {
 			severity = catalogue.Critical
 		}
@@ -58,8 +54,7 @@ func (s *Server) providerProblems() []api.Problem {
 	if omitted > 0 {
 		out[len(out)-1].Text += fmt.Sprintf(" (and %s whose URL is computed)", api.Counted(omitted, "more provider"))
 	}
-	upgrading := s.opts.HasOldNodes != nil && s.opts.HasOldNodes()
-	return append(issuerProblems(s.verifier.Conflicts(), upgrading), out...)
+	return append(issuerProblems(s.verifier.Conflicts()), out...)
 }
 
 // reportedOutages keeps all providers of the plan. Of the others, it prefers those without keys.

@@ -65,8 +65,6 @@ type Options struct {
 	// MissedPurges returns the purges that this gateway has yet to apply, each of them once.
 	// It may be nil.
 	MissedPurges func() []cache.Purge
-	// HasOldNodes reports whether a node runs release 0.3.0 or earlier. It may be nil.
-	HasOldNodes func() bool
 	// Secret returns the value of a secret.
 	Secret func(name string) (value string, ok bool)
 	// Redactor learns the secrets that are read from files. It may be nil.

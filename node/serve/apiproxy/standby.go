@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/healthprobe"
 	"meridian/node/base/members"
@@ -49,8 +48,7 @@ func (s *Server) unusableElsewhere(l *snapshot.Live, now time.Time) map[routing.
 		r := reports[n.ID]
 		hasPlan := r.Hash != "" && r.Refused == ""
 		inContact := now.Sub(r.LastSeen) < reportOverdue+members.BatchInterval(len(nodes))/2
-		probes := n.CanTakeOver() && n.Supports(intent.FeatureProbeStandby)
-		if n.Place != s.opts.Location && probes && hasPlan && inContact {
+		if n.Place != s.opts.Location && n.CanTakeOver() && hasPlan && inContact {
 			out[n.Place] = append(out[n.Place], r.UnusableSet(l.Version.Hash, l.Index.Backends))
 		}
 	}

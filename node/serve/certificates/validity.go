@@ -25,7 +25,7 @@ type Validity struct {
 func (v Validity) Missing(s *configs.Service, now time.Time) []readiness.Need {
 	var invalid, uncovered []readiness.Need
 	for _, host := range servedHosts(s) {
-		need := readiness.Need{Key: readiness.CertificatePrefix + host, Scope: readiness.Gateway}
+		need := readiness.Need{Key: "certificate/" + host, Scope: readiness.Gateway}
 		switch leaf := v.Presented(host); {
 		case leaf == nil:
 			uncovered = append(uncovered, need)

@@ -26,14 +26,13 @@ const countsTimeout = time.Second
 const callArrive rpc.Method[[]byte, *gatewayCounts] = "arrive"
 
 // serveCounts handles callArrive. The body names the location whose backends the caller
-// is interested in; older versions send an empty body.
+// is interested in.
 func (in *Inspector) serveCounts(_ context.Context, _ cluster.NodeID, body []byte) (*gatewayCounts, error) {
 	if in.opts.Edge.Gateway() == nil {
 		return nil, fmt.Errorf("node %s has no gateway", in.opts.Node)
 	}
 	out := &gatewayCounts{Counts: in.opts.Edge.Gateway().Counts(), Now: time.Now()}
 	out.Activity = in.localActivity(&out.Counts, string(body), out.Now)
-	out.Streams = out.Activity.Open.TCPConnections + out.Activity.Open.UDPSessions
 	return out, nil
 }
 
@@ -42,14 +41,13 @@ func (in *Inspector) serveCounts(_ context.Context, _ cluster.NodeID, body []byt
 type gatewayCounts struct {
 	stats.Counts
 	Now      time.Time
-	Streams  int       // open connections of listeners, for older versions
-	Activity *activity // nil if the node runs an older version
+	Activity activity
 }
 
 // toLocalClock converts the times in the counters to this node's clock, whose current
 // time is now.
 func (a *gatewayCounts) toLocalClock(now time.Time) *gatewayCounts {
-	if a.Now.IsZero() || a.Late.Last.IsZero() {
+	if a.Late.Last.IsZero() {
 		return a
 	}
 	behind := now.Sub(a.Now)
@@ -105,7 +103,7 @@ func (in *Inspector) ArrivalsOf(ctx context.Context, l *snapshot.Live, name rout
 	reports := in.fetchCounts(ctx, name, off)
 	out := sumArrivals(l, name, reports)
 	check := newStopCheck(l, name, reports, since, time.Now(), in.opts.QuietPeriod)
-	out.Backends, out.Unknown, out.Outdated = check.backends, check.unknown, check.outdated
+	out.Backends, out.Unknown = check.backends, check.unknown
 	if !check.unmeasured {
 		out.Open = &check.open
 	}

@@ -1,7 +1,6 @@
 package inspection
 
 import (
-	"cmp"
 	"context"
 	"net/url"
 	"slices"
@@ -27,7 +26,7 @@ const (
 // purgeRequest is the argument of callPurge.
 type purgeRequest struct {
 	api.CachePurge
-	ID string `json:"id,omitempty"` // older releases neither send nor read it
+	ID string `json:"id,omitempty"`
 }
 
 func newPurge(p api.CachePurge) cache.Purge {
@@ -76,7 +75,7 @@ func (in *Inspector) servePurge(ctx context.Context, _ cluster.NodeID, p purgeRe
 	var out api.NodeCachePurged
 	if in.opts.APIs.Pipeline() != nil {
 		purge := newPurge(p.CachePurge)
-		purge.ID = cmp.Or(p.ID, purge.ID)
+		purge.ID = p.ID
 		in.opts.Purges.MarkApplied(purge)
 		var err error
 		if out.Removed, err = in.opts.APIs.Pipeline().Cache().Purge(ctx, purge); err != nil {

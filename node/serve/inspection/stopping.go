@@ -43,8 +43,8 @@ func ageOf(t, now time.Time) *time.Duration {
 
 // localActivity returns the activity of this gateway, including its use of the backends
 // in a location.
-func (in *Inspector) localActivity(c *stats.Counts, location string, now time.Time) *activity {
-	out := &activity{Uptime: now.Sub(in.opts.Started), Served: ageOf(c.ServedWhileOff, now)}
+func (in *Inspector) localActivity(c *stats.Counts, location string, now time.Time) activity {
+	out := activity{Uptime: now.Sub(in.opts.Started), Served: ageOf(c.ServedWhileOff, now)}
 	// The counters are not read atomically, so a difference can be negative. A connection
 	// relayed by a peer is counted both as a tunnel of the gateway and as a connection of a
 	// listener.
@@ -81,7 +81,6 @@ type stopCheck struct {
 	open     api.OpenTraffic
 	backends []api.BackendTraffic
 	unknown  []string // nodes that did not respond
-	outdated []string // nodes whose version does not report activity
 
 	quietSince time.Time // the latest event that restarts the waiting period
 	quietEvent string    // describes that event
@@ -111,11 +110,9 @@ func (c *stopCheck) addAll(reports []gatewayReport, offSince time.Time) {
 func (c *stopCheck) add(r gatewayReport) {
 	inside := r.location == c.location
 	needed := inside || c.hasBackends
-	if r.counts == nil || r.counts.Activity == nil {
-		if needed && r.counts == nil {
+	if r.counts == nil {
+		if needed {
 			c.unknown = append(c.unknown, r.node)
-		} else if needed {
-			c.outdated = append(c.outdated, r.node)
 		}
 		return
 	}
@@ -157,9 +154,6 @@ func (c *stopCheck) event(at time.Time, description string) {
 func (c *stopCheck) gaps() (out []string) {
 	if len(c.unknown) > 0 {
 		out = append(out, "no response from "+strings.Join(c.unknown, ", "))
-	}
-	if len(c.outdated) > 0 {
-		out = append(out, "an older version that does not report open traffic runs on "+strings.Join(c.outdated, ", "))
 	}
 	if c.unmeasured {
 		out = append(out, "no Meridian gateway runs in the location, so its clients are not counted")

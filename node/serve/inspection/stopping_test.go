@@ -18,10 +18,6 @@ import (
 func TestSafeToStop(t *testing.T) {
 	now := time.Now()
 	const notYet, notKnown = "not yet safe to stop: ", "cannot tell whether it is safe to stop: "
-	var old gatewayCounts
-	if err := json.Unmarshal([]byte(`{"InFlight":1,"Tunnels":1,"Streams":0}`), &old); err != nil {
-		t.Fatal(err)
-	}
 	for _, test := range []struct {
 		name string
 		edit func(c *stopCheck, inside, outside *gatewayReport)
@@ -46,13 +42,12 @@ func TestSafeToStop(t *testing.T) {
 		{"its gateway is silent", func(_ *stopCheck, in, _ *gatewayReport) { in.counts = nil }, notKnown + "no response from eu-1"},
 		{"another gateway is silent", func(_ *stopCheck, _, out *gatewayReport) { out.counts = nil }, notKnown + "no response from us-1"},
 		{"another gateway is silent, no backends", func(c *stopCheck, _, out *gatewayReport) { c.hasBackends, out.counts = false, nil }, "safe to stop"},
-		{"older version", func(_ *stopCheck, _, out *gatewayReport) { out.counts = &old }, notKnown + "an older version that does not report open traffic runs on us-1"},
 		{"still in DNS", func(c *stopCheck, _, _ *gatewayReport) { c.answered = []string{"endpoint a/b is still answered"} }, notYet + "endpoint a/b"},
 		{"no gateway of ours", func(c *stopCheck, _, _ *gatewayReport) { c.unmeasured = true }, notKnown + "no Meridian gateway"},
 	} {
 		c := &stopCheck{quietPeriod: 10 * time.Minute, location: "eu", hasBackends: true, now: now}
-		inside := gatewayReport{node: "eu-1", location: "eu", counts: &gatewayCounts{Activity: &activity{Uptime: time.Hour}}}
-		outside := gatewayReport{node: "us-1", location: "us", counts: &gatewayCounts{Activity: &activity{Uptime: time.Hour}}}
+		inside := gatewayReport{node: "eu-1", location: "eu", counts: &gatewayCounts{Activity: activity{Uptime: time.Hour}}}
+		outside := gatewayReport{node: "us-1", location: "us", counts: &gatewayCounts{Activity: activity{Uptime: time.Hour}}}
 		test.edit(c, &inside, &outside)
 		c.addAll([]gatewayReport{inside, outside}, now.Add(-time.Hour))
 		if safe, text := c.result(); !strings.HasPrefix(text, test.want) || safe != (test.want == "safe to stop") {
@@ -64,7 +59,7 @@ func TestSafeToStop(t *testing.T) {
 // fakeGateway is a cluster with one gateway, in westus2, which reports the given activity.
 type fakeGateway struct {
 	fakeTracers
-	activity *activity
+	activity activity
 }
 
 func (fakeGateway) ID() cluster.NodeID { return "primary" }
@@ -87,21 +82,21 @@ locations: [{name: westus2}, {name: westeurope, disableGateway: true}]
 profiles: [{name: www, trafficRoutingMethod: Performance}]
 backends: [{name: eu, url: "http://192.0.2.1", region: westeurope}]
 `
-	reporting := func(backends ...backendActivity) *activity {
-		return &activity{Uptime: time.Hour, Backends: backends}
+	reporting := func(backends ...backendActivity) activity {
+		return activity{Uptime: time.Hour, Backends: backends}
 	}
 	used := reporting(backendActivity{Backend: "eu", Used: new(time.Minute)})
 	open := reporting(backendActivity{Backend: "eu", Open: api.OpenTraffic{TCPConnections: 1}})
 	for _, test := range []struct {
 		name            string
 		deletesBackends bool
-		activity        *activity
+		activity        activity
 		want            bool
 	}{
 		{"idle", true, reporting(), true},
 		{"recently used", true, used, false},
 		{"open connection", true, open, false},
-		{"activity not reported", true, nil, false},
+		{"activity not reported", true, activity{}, false},
 		{"backends are kept", false, used, true},
 	} {
 		l := nodetest.Live(t, document)

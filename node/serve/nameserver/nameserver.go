@@ -39,10 +39,9 @@ type Options struct {
 	LeftToOthers func(netip.Addr) bool
 	CAAIdentity  delegation.CAAIdentity
 
-	// Update, UnknownLabel and AvoidAliases are passed to dnsserver.Options. They may be nil.
+	// Update and UnknownLabel are passed to dnsserver.Options. They may be nil.
 	Update       func(ctx context.Context, key dnswire.Name, edits []dnsserver.TextEdit) error
 	UnknownLabel func(label []byte, resolver netip.Addr, now time.Time)
-	AvoidAliases func() bool
 
 	Group      *lifecycle.Group
 	State      *statefile.Dir
@@ -120,7 +119,6 @@ func (s *NameServer) Bind() error {
 		},
 		Update:       o.Update,
 		UnknownLabel: o.UnknownLabel,
-		AvoidAliases: o.AvoidAliases,
 		QueryLog:     queryLog,
 		Limits:       o.Config.TCP,
 		RateLimit:    o.Config.RateLimit,

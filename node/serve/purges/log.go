@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"meridian/cluster"
-	"meridian/cluster/intent"
 	"meridian/gateway/policy/cache"
 	"meridian/internal/catalogue"
 	"meridian/node/base/replica"
@@ -58,7 +57,7 @@ func New(s *replica.Set) *Log {
 			Displaces: func(a, b record) bool { return a.version > b.version },
 			Lifetime:  func(record) time.Duration { return cache.PurgeLifetime },
 		},
-		Policy: replica.Policy{File: "purges", Feature: intent.FeaturePurges},
+		Policy: replica.Policy{File: "purges"},
 	})}
 }
 

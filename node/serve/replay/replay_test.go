@@ -266,7 +266,6 @@ func TestResolve(t *testing.T) {
 		}},
 		{"too early", "standby A", "a, b: its history begins at 2020-01-01 00:00:00", func(f *fixture, _ *server) { f.now = f.now.Add(-time.Hour) }},
 		{"future", "standby A", "is in the future", func(f *fixture, _ *server) { f.now = time.Now().Add(time.Hour) }},
-		{"earlier release", "standby A", "[b] unknown [it runs an earlier release", func(f *fixture, _ *server) { f.registered[1].Features = nil }},
 		{"other release", "standby A", `it ran release "v0"`, otherPlan(func(p *planInputs) { p.Release = "v0" })},
 		{"no document", "standby A", "[b] unknown [no reachable node has", otherPlan(func(p *planInputs) { p.Hash = "gone" })},
 		{"geo matters", "loose A", "does not have the geo data", otherGeo},

@@ -3,7 +3,6 @@ package replay
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"reflect"
@@ -64,9 +63,8 @@ type query struct {
 
 // nameServer is a node that may have answered at the time of a query.
 type nameServer struct {
-	segments  []segmentlog.Segment
-	noHistory bool // its release does not record any
-	upToDate  bool // it is running, and all its records are here
+	segments []segmentlog.Segment
+	upToDate bool // it is running, and all its records are here
 }
 
 // group holds the answers of name servers that agree.
@@ -125,8 +123,7 @@ func (r *Replayer) nameServers(q *query) map[string]*nameServer {
 	}
 	for _, n := range r.opts.Members.Registered() {
 		if n.Has(intent.RoleDNS) {
-			records := n.Supports(intent.FeatureHistory)
-			servers[n.Name] = &nameServer{noHistory: !records, upToDate: records && reachable[n.Name]}
+			servers[n.Name] = &nameServer{upToDate: reachable[n.Name]}
 		}
 	}
 	for _, s := range q.log.Segments(time.Time{}, time.Time{}) {
@@ -175,8 +172,6 @@ func (g *group) agrees(other *group) bool {
 func (r *Replayer) replay(ctx context.Context, q *query, server *nameServer, g *group) error {
 	in, err := readInputs(q.log, server.segments, q.At)
 	switch {
-	case server.noHistory && (err != nil || in.newest):
-		return errors.New("it runs an earlier release, which keeps no history")
 	case err != nil:
 		return err
 	case in.server.Status == statusStopped:

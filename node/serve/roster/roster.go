@@ -23,7 +23,6 @@ type Publisher interface {
 	Load() *snapshot.Live
 	UpdateVoters(voters []routing.LocationName, leaving map[string]bool)
 	UpdateCrashed(map[string]bool)
-	SetOldNodes(running bool)
 	Flush()
 }
 
@@ -59,7 +58,6 @@ type Roster struct {
 	joined atomic.Bool // Join has been called
 
 	crashes crashDetector // used only by FindCrashed
-	old     oldNodes      // guarded by mu
 }
 
 // New returns a Roster. The node is not registered until Join.
@@ -108,7 +106,6 @@ func (r *Roster) Update() {
 	}
 	gateways := r.o.Registry.RegisteredGateways()
 	r.o.NodesChanged(names)
-	r.followOldNodes(time.Now())
 	r.o.Publisher.UpdateVoters(voters, leaving)
 	r.o.GatewaysChanged(gateways)
 }

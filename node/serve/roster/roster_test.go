@@ -34,7 +34,6 @@ func (r *recorder) UpdateVoters(voters []routing.LocationName, leaving map[strin
 	r.add(fmt.Sprintf("voters %v, leaving %t", voters, leaving[nodetest.Name]))
 }
 
-func (r *recorder) SetOldNodes(bool)                    {}
 func (r *recorder) UpdateCrashed(nodes map[string]bool) { r.add(fmt.Sprint("crashed ", nodes)) }
 
 func (r *recorder) Leave(context.Context, time.Duration) error {

@@ -11,12 +11,11 @@ import (
 // activation that has ended loses only if the other side went on without it. The losing location is
 // deposed, because its data may differ.
 
-// renewActivation writes a Record if an operator activates the location that is already active. Nodes of
-// release 0.5.0 could take that Record for the end of the activation.
+// renewActivation writes a Record if an operator activates the location that is already active.
 func (e *Election) renewActivation(p *profile) {
 	responsible := e.self.Location == p.Location || !p.view.candidate(p.Location).Gateways
 	isNew := p.view.Forced == p.Location && p.Term < p.view.ForcedTerm && !p.Pinned
-	if responsible && isNew && e.settled && !e.hasLegacyNodes() {
+	if responsible && isNew && e.settled {
 		e.moveTo(p, p.Location, CauseForced)
 	}
 }

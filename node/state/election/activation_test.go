@@ -178,26 +178,3 @@ func TestRecordThatArrivesBeforeItsOverride(t *testing.T) {
 		t.Errorf("got %+v, want the Record of the activation", r.Record)
 	}
 }
-
-// TestActivationDuringAnUpgrade activates each location while the other side of a partition fails over.
-func TestActivationDuringAnUpgrade(t *testing.T) {
-	for legacy := range 3 {
-		for _, activated := range []routing.LocationName{"a", "b"} {
-			s := newSim(t, 1, 1, 1, 0)
-			s.nodes[legacy].Legacy = true
-			s.eachView(manualFailback)
-			s.run(20 * time.Second)
-			s.overlaps = true
-			s.isolate("a")
-			s.force(activated, s.in(activated))
-			s.moveMajority("a", "b")
-			s.set(0, Fit)
-			clear(s.cut)
-			s.expectEverywhere(activated)
-			s.overlaps, s.nodes[legacy].Legacy = false, false
-			s.start(s.nodes[legacy])
-			s.force("", s.nodes)
-			s.expect(time.Minute, string(activated), string(activated))
-		}
-	}
-}

@@ -37,7 +37,7 @@ type Call struct {
 	Arrivals    Arrivals // when it was sent
 	Reply       *Status  // nil if the call has failed
 	Refused     bool     // the node's machine has refused the connection
-	Declined    bool     // the node returned an error, because it is starting or runs an earlier release
+	Declined    bool     // the node returned an error, because it is starting
 	NoHandshake bool     // the connection was accepted, but the node did not complete the handshake
 }
 

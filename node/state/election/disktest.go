@@ -87,8 +87,7 @@ func (e *Election) DiskResult(name routing.ProfileName, t DiskTest) (failed Loca
 		return "", true
 	}
 	failed = e.blockingDisks(p, t.Move, func(id NodeID) bool {
-		m, _ := e.member(id)
-		return m.Legacy || e.profileAt(id, p).DiskTested >= t.number // earlier releases do not know the test
+		return e.profileAt(id, p).DiskTested >= t.number
 	})
 	if t.To != p.Location && p.ActiveResumesAlone {
 		failed = failed.set(p.Location, true)

@@ -250,7 +250,7 @@ func (e *Election) profileAt(id NodeID, p *profile) ProfileStatus {
 func (e *Election) Unresponsive(since time.Duration) (out []string) {
 	for location, voters := range e.voters {
 		responds := func(id NodeID) bool { return e.responds(id, since) }
-		if count(voters, responds) == 0 || e.hasLegacyNodes() && !agree(voters, responds) {
+		if count(voters, responds) == 0 {
 			out = append(out, string(location))
 		}
 	}

@@ -10,8 +10,9 @@ import (
 type Electorate struct {
 	Number    uint64     `json:"number,omitempty"`    // later electorates have higher numbers
 	Locations [][]NodeID `json:"locations,omitempty"` // the voters of each location, oldest first
-	// Legacy selects the rule of release 0.5.0: a location casts its whole vote, and half is never enough.
-	Legacy bool `json:"legacy,omitempty"`
+	// WholeVotes means that a location casts its whole vote, and that half is never enough. This rule
+	// applies until the voters are first agreed. Nodes that used another one then could form a second majority.
+	WholeVotes bool `json:"legacy,omitempty"`
 }
 
 func (e Electorate) compare(o Electorate) int {
@@ -35,13 +36,13 @@ func (e Electorate) reaches(t threshold, yes func(NodeID) bool) bool {
 	const roundingError = 1e-9
 	surplus := -float64(len(e.Locations)) / 2
 	for _, voters := range e.Locations {
-		if !e.Legacy {
+		if !e.WholeVotes {
 			surplus += float64(count(voters, yes)) / float64(len(voters))
 		} else if agree(voters, yes) {
 			surplus++
 		}
 	}
-	return surplus > roundingError || t == half && !e.Legacy && surplus > -roundingError
+	return surplus > roundingError || t == half && !e.WholeVotes && surplus > -roundingError
 }
 
 func count(voters []NodeID, yes func(NodeID) bool) (n int) {

@@ -85,7 +85,7 @@ func (r Record) compare(o Record) int {
 // Failback is what keeps a profile from returning to the location with the best priority. Each Record
 // inherits it from the one before.
 type Failback struct {
-	// Revision orders the values within a term. It is 0 if release 0.5.0 has written or passed on the Record.
+	// Revision orders the values within a term. It is 0 if release 0.5.0 has saved the Record.
 	Revision uint64 `json:"revision"`
 	// Deposed lists the locations that were replaced while they were down, so that their data may be stale.
 	Deposed Locations `json:"deposed,omitempty"`
@@ -219,7 +219,7 @@ func (p *profile) setRecord(r Record, now time.Time) {
 	p.failedSince, p.since, p.knewOverride = time.Time{}, now, false
 }
 
-// completed adds the Failback to a Record of release 0.5.0.
+// completed adds the Failback to a Record that release 0.5.0 has saved.
 func (p *profile) completed(r Record) Record {
 	if r.Failback.Revision == 0 && r.Location != "" {
 		r.Failback = p.Failback.after(r, r.Cause == CauseDown && !p.view.candidate(r.Previous).Drilled, p.view)

@@ -51,7 +51,7 @@ func (e *Election) majoritySince(p *profile) time.Time {
 	}
 	for _, m := range e.members {
 		theirs := e.statusOf(m.ID).Profiles[p.name]
-		if m.ID != e.self.ID && !m.Legacy && e.present(m.ID) && theirs.Current {
+		if m.ID != e.self.ID && e.present(m.ID) && theirs.Current {
 			return theirs.CurrentSince
 		}
 	}

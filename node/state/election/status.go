@@ -28,7 +28,6 @@ type Member struct {
 	Gateway    bool
 	NameServer bool
 	Voter      bool
-	Legacy     bool // it runs release 0.5.0 or an earlier one
 }
 
 // Saved is the part of a profile's state that survives a restart.

@@ -26,8 +26,6 @@ func (e *Election) CheckChange(name routing.ProfileName) error {
 func (e *Election) CheckSwitchover(name routing.ProfileName, to routing.LocationName, pause bool) error {
 	p := e.profiles[name]
 	switch c := p.view.candidate(to); {
-	case e.hasLegacyNodes():
-		return errors.New("some nodes run an earlier release")
 	case p.view.Forced != "", p.Pinned:
 		return errors.New("an operator has activated a location. First run: meridian profile activate " + string(name) + " auto")
 	case p.deposed(p.view).Has(to):
@@ -101,6 +99,6 @@ func (e *Election) Release(name routing.ProfileName, location routing.LocationNa
 func (e *Election) Shared(name routing.ProfileName) bool {
 	return !slices.ContainsFunc(e.members, func(m Member) bool {
 		theirs, own := e.statusOf(m.ID).Profiles[name], e.status.Profiles[name]
-		return !m.Legacy && e.present(m.ID) && (theirs.compare(own.Record) != 0 || theirs.Failback != own.Failback)
+		return e.present(m.ID) && (theirs.compare(own.Record) != 0 || theirs.Failback != own.Failback)
 	})
 }

@@ -45,7 +45,7 @@ func (e *Election) LacksWitness() bool {
 
 // updateQuorum sets e.registered and e.quorum, and takes the steps above.
 func (e *Election) updateQuorum() {
-	e.registered = Electorate{Legacy: true}
+	e.registered = Electorate{WholeVotes: true}
 	for _, location := range slices.Sorted(maps.Keys(e.voters)) {
 		e.registered.Locations = append(e.registered.Locations, e.voters[location])
 	}
@@ -55,7 +55,7 @@ func (e *Election) updateQuorum() {
 	}
 	e.setAgreed(merged)
 	e.wanted = e.wantedVoters()
-	if !e.settled || e.hasLegacyNodes() && !e.agreed.hasMajorities() {
+	if !e.settled {
 		return
 	}
 	e.propose()
@@ -81,13 +81,9 @@ func (e *Election) setAgreed(q quorum) {
 	if len(q) > 0 && (len(e.agreed) == 0 || !q[0].equal(e.agreed[0])) {
 		e.votersChanged = e.now
 	}
-	if e.agreed, e.quorum = q, q; !q.hasMajorities() || e.hasLegacyNodes() {
+	if e.agreed, e.quorum = q, q; !q.hasMajorities() {
 		e.quorum = append(slices.Clip(q), e.registered)
 	}
-}
-
-func (e *Election) hasLegacyNodes() bool {
-	return slices.ContainsFunc(e.members, func(m Member) bool { return m.Legacy })
 }
 
 // silentVoters lists the voters that do not reply to this node although another in their location does.
@@ -150,11 +146,11 @@ func (e *Election) propose() {
 }
 
 // consents returns whether a voter's status meets a condition for a change of the voters. Removed nodes
-// consent, because they confirm nothing any more, and so do those that only follow the registry.
+// consent, because they confirm nothing any more.
 func (e *Election) consents(meets func(*Status) bool) func(NodeID) bool {
 	return func(id NodeID) bool {
-		if m, registered := e.member(id); registered {
-			return e.present(id) && (m.Legacy || meets(e.statusOf(id)))
+		if _, registered := e.member(id); registered {
+			return e.present(id) && meets(e.statusOf(id))
 		}
 		for other, p := range e.peers { // this node may only not have learned of it yet
 			if (e.present(other) || !e.seen[id]) && slices.Contains(slices.Concat(p.status.Wanted.Locations...), id) {

@@ -46,21 +46,17 @@ func (s *sim) split(side func(*simNode) int) {
 	}
 }
 
-// TestNoOverlapWhileVotersChange adds, removes and upgrades nodes. Each node learns of that at its own
+// TestNoOverlapWhileVotersChange adds and removes nodes. Each node learns of that at its own
 // time, and partitions interrupt the changes at any point.
 func TestNoOverlapWhileVotersChange(t *testing.T) {
 	longtest.Mark(t)
 	for seed := range uint64(*seeds) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			s := newSim(t, seed, 1+int(seed%2), 1, 0)
-			s.nodes[0].Legacy = seed%3 == 0
 			s.run(2 * moment)
-			s.nodes[0].Legacy = false
 			for round := range 5 {
 				s.run(time.Duration(s.rng.IntN(3000)) * time.Millisecond)
-				if round > 0 || seed%3 != 0 {
-					s.changeVoters(round, s.nodes[s.rng.IntN(3)], func(*simNode) bool { return s.rng.IntN(2) == 0 })
-				}
+				s.changeVoters(round, s.nodes[s.rng.IntN(3)], func(*simNode) bool { return s.rng.IntN(2) == 0 })
 				s.run(time.Duration(s.rng.IntN(2)*s.rng.IntN(1500)) * time.Millisecond)
 				for range 2 {
 					s.split(func(*simNode) int { return s.rng.IntN(2) })

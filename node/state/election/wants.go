@@ -236,8 +236,7 @@ func (e *Election) bestOther(p *profile) (best Candidate) {
 
 func (e *Election) fitnessToTakeOver(p *profile, c Candidate) Fitness {
 	first, deposed := p.Location == "", p.deposed(p.view).Has(c.Location)
-	// Earlier releases mark a deposed location only by its health status.
-	barred := c.Barred || deposed || c.Fitness == Held && p.view.ManualFailback && e.hasLegacyNodes()
+	barred := c.Barred || deposed
 	switch {
 	case c.Location == p.Location, deposed && p.view.Protective:
 		return Disabled

@@ -80,7 +80,6 @@ type Publisher struct {
 	lifetimes map[dnswire.Name]*snapshot.Lifetime
 	leaving   map[string]bool // names of the nodes whose gateways are withdrawn from DNS
 	crashed   map[string]bool // see UpdateCrashed
-	oldNodes  bool            // see SetOldNodes
 	shares    steering.Shares
 	active    snapshot.ActiveLocations
 	apps      snapshot.Applications
@@ -220,7 +219,7 @@ func (p *Publisher) publishFrom(base *snapshot.Live) {
 		ZoneKeys: p.hooks.ZoneKeys(p.plan.Service),
 	}
 	p.recovered.dropUnsteered(next)
-	next.Crashed, next.OldNodes, next.Warming = p.crashed, p.oldNodes, p.warming(now)
+	next.Crashed, next.Warming = p.crashed, p.warming(now)
 	next.Active, next.Applications = p.active, p.apps
 	next.Steer(p.shares)
 	changes := p.changes

@@ -184,15 +184,6 @@ func (p *Publisher) UpdateActive(active snapshot.ActiveLocations) {
 	p.wait(func(p *Publisher) { p.active, p.dirty = active, true })
 }
 
-// SetOldNodes sets snapshot.Folding.OldNodes.
-func (p *Publisher) SetOldNodes(running bool) {
-	p.enqueue(func(p *Publisher) {
-		if p.oldNodes != running {
-			p.oldNodes, p.changes.Nodes, p.dirty = running, true, true
-		}
-	})
-}
-
 // Decisions returns the latest decisions of the quorum, which must not be modified. Unlike in
 // Live.Statuses, the numbers of votes are current.
 func (p *Publisher) Decisions() map[healthprobe.TargetID]healthprobe.Decision {

@@ -25,7 +25,6 @@ type Folding struct {
 	Addresses map[dnswire.Name]resolver.Answer
 	leaving   map[string]bool
 	Crashed   map[string]bool // nodes behind load balancers, by name
-	OldNodes  bool            // a running node ignores the checks that services make of locations
 	Shares    steering.Shares // set by Steer
 	Warming   steering.Shares // of recovered locations; must be set before Steer
 	Active    ActiveLocations // see forecastActive for its value in forecasts

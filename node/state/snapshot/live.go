@@ -138,7 +138,7 @@ func (l *Live) SnapshotWith(g *Generation, in intent.Input) *routing.Snapshot {
 // refold combines the observations in l with another plan or other overrides.
 func (l *Live) refold(g *Generation, o *intent.Outcome, leaving map[string]bool) *Folding {
 	f := g.Fold(o, l.Statuses, l.Addresses, leaving, l.Folded)
-	f.Crashed, f.OldNodes, f.Warming = l.Crashed, l.OldNodes, l.Warming
+	f.Crashed, f.Warming = l.Crashed, l.Warming
 	f.Active, f.Applications = f.forecastActive(l.Active), l.Applications
 	f.Steer(l.Shares)
 	return f

@@ -63,9 +63,8 @@ func (f *Folding) serviceLocation(
 // decidingTargets returns the targets that decide the health of a gateway address for an
 // endpoint. pools may be empty.
 //
-// The gateway's own target stands in while the endpoint's has no status, and while some nodes
-// ignore it, because name servers would disagree otherwise. Forcing its status applies to all
-// profiles.
+// The gateway's own target stands in while the endpoint's has no status. Forcing its status applies to
+// all profiles.
 func (f *Folding) decidingTargets(id routing.EndpointID, gateway healthprobe.TargetID) (check, pools healthprobe.TargetID) {
 	check = gateway
 	_, forced := f.overrides.health[gateway]
@@ -75,7 +74,6 @@ func (f *Folding) decidingTargets(id routing.EndpointID, gateway healthprobe.Tar
 		case m.Refines != gateway && !m.Indirect, forced && !ownForced:
 		case m.Service != "":
 			pools = target
-		case f.OldNodes && !ownForced:
 		case f.Health(target).Judged(), f.Health(target) == routing.Failing && f.Health(gateway) != routing.Down:
 			check = target
 		}

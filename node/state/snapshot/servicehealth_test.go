@@ -59,25 +59,22 @@ func TestHealthPerProfile(t *testing.T) {
 		health   states // all other targets are up
 		override intent.Target
 		value    string
-		oldNodes bool
 		moved    string // the profiles that answer with their second endpoint
 	}{
-		"healthy":                 {},
-		"own check fails":         {health: states{"own/us" + us: routing.Down}, moved: "own"},
-		"ignored by old nodes":    {health: states{"own/us" + us: routing.Down}, oldNodes: true},
-		"old nodes see a failure": {health: states{us: routing.Down}, oldNodes: true, moved: "www plain own mixed"},
-		"shared check fails":      {health: states{us: routing.Down}, moved: "www plain mixed"},
-		"no own status yet":       {health: states{us: routing.Down, "own/us" + us: routing.Unchecked}, moved: "www plain own mixed"},
-		"down everywhere":         {health: states{"own/us" + us: routing.Down, "own/eu" + eu: routing.Down}},
-		"and a region is lost":    {health: states{us: routing.Down, "own/us" + us: routing.Down, "own/eu" + eu: routing.Down}, moved: "www plain own mixed"},
-		"pool fails":              {extra: servicePools, health: states{"plain/us" + us + "/backends": routing.Down}, moved: "plain"},
-		"new pool check fails":    {extra: servicePools, health: states{"plain/us" + us + "/backends": routing.Failing}, moved: "plain"},
-		"bound to a lost region":  {health: states{us: routing.Down, "bound/us": routing.Down, "bound/eu": routing.Down}, moved: "www plain bound mixed"},
-		"lost within a boundary":  {extra: residentService("WORLD"), health: residentDown, moved: "www plain mixed resident"},
-		"whole boundary is lost":  {extra: residentService("GEO-EU"), health: residentDown, moved: "www plain mixed"},
-		"forced":                  {override: intent.Target{Object: "target/" + us, Property: intent.Verdict}, value: "down", moved: "www plain own mixed"},
-		"disabled":                {override: intent.Target{Object: "location/westus2", Property: intent.DisableGateway}, value: True, moved: "www plain own bound mixed"},
-		"drained":                 {override: intent.Target{Object: "location/westus2", Property: intent.Shed}, value: "4096", moved: "www plain own bound mixed"},
+		"healthy":                {},
+		"own check fails":        {health: states{"own/us" + us: routing.Down}, moved: "own"},
+		"shared check fails":     {health: states{us: routing.Down}, moved: "www plain mixed"},
+		"no own status yet":      {health: states{us: routing.Down, "own/us" + us: routing.Unchecked}, moved: "www plain own mixed"},
+		"down everywhere":        {health: states{"own/us" + us: routing.Down, "own/eu" + eu: routing.Down}},
+		"and a region is lost":   {health: states{us: routing.Down, "own/us" + us: routing.Down, "own/eu" + eu: routing.Down}, moved: "www plain own mixed"},
+		"pool fails":             {extra: servicePools, health: states{"plain/us" + us + "/backends": routing.Down}, moved: "plain"},
+		"new pool check fails":   {extra: servicePools, health: states{"plain/us" + us + "/backends": routing.Failing}, moved: "plain"},
+		"bound to a lost region": {health: states{us: routing.Down, "bound/us": routing.Down, "bound/eu": routing.Down}, moved: "www plain bound mixed"},
+		"lost within a boundary": {extra: residentService("WORLD"), health: residentDown, moved: "www plain mixed resident"},
+		"whole boundary is lost": {extra: residentService("GEO-EU"), health: residentDown, moved: "www plain mixed"},
+		"forced":                 {override: intent.Target{Object: "target/" + us, Property: intent.Verdict}, value: "down", moved: "www plain own mixed"},
+		"disabled":               {override: intent.Target{Object: "location/westus2", Property: intent.DisableGateway}, value: True, moved: "www plain own bound mixed"},
+		"drained":                {override: intent.Target{Object: "location/westus2", Property: intent.Shed}, value: "4096", moved: "www plain own bound mixed"},
 	} {
 		g := compiled(t, severalServices+test.extra, nil)
 		statuses := map[healthprobe.TargetID]healthprobe.Decision{}
@@ -89,7 +86,6 @@ func TestHealthPerProfile(t *testing.T) {
 		}
 		outcome := &intent.Outcome{Effective: map[intent.Target]intent.Effective{test.override: {Text: test.value}}}
 		f := g.Fold(outcome, statuses, nil, nil, time.Now())
-		f.OldNodes = test.oldNodes
 		s := f.Snapshot()
 		var moved []string
 		for _, id := range g.Service.Services {

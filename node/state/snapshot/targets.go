@@ -120,7 +120,7 @@ func subjectsOf(service *configs.Service, near []routing.LocationName) []healthp
 		m := &service.Monitors[i]
 		s := healthprobe.Subject{
 			Target: m.ID, Own: m.Location, Service: m.Gateway == "", Near: m.Location, Group: "@" + m.Gateway,
-			Interval: m.Check.Interval, Initial: m.Check.Initial, Extended: m.Extended(), Place: m.Place(),
+			Interval: m.Check.Interval, Initial: m.Check.Initial, Place: m.Place(),
 		}
 		if s.Service {
 			s.Near, s.Group = near[m.Position], string(m.Profile)

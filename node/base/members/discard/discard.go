@@ -10,7 +10,6 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster"
-	"meridian/cluster/intent"
 	"meridian/internal/catalogue"
 	"meridian/node/base/members"
 	"meridian/node/base/replica"
@@ -86,8 +85,6 @@ func (c Command) notes(id cluster.NodeID, missing []string) (notes []string) {
 			for _, old := range c.Registry.Directory().Replaced(n.Name) {
 				notes = append(notes, "node "+n.Name+" has been rebuilt, and this is its new identity. To discard the earlier one, give its ID: "+string(old.ID))
 			}
-		case !n.Supports(intent.FeatureRetirement):
-			notes = append(notes, "node "+n.Name+" runs an older release, and may keep the records until it is upgraded")
 		case slices.Contains(missing, n.Name):
 			notes = append(notes, "node "+n.Name+" did not respond, and may hold further records that will be discarded")
 		}

@@ -8,7 +8,7 @@ type Readiness struct {
 	Gateway    string `json:"gateway,omitempty"`    // why the gateway stands aside
 	NameServer string `json:"nameServer,omitempty"` // why the name server stands aside
 
-	// ChecksDates is set from 0.5.0, where Missing includes certificates with invalid dates.
+	// ChecksDates is always true. It tells release 0.6.0 that Missing includes certificates with invalid dates.
 	ChecksDates bool `json:"checksDates,omitempty"`
 }
 

@@ -43,7 +43,7 @@ type Report struct {
 	MoreUnusable []byte   `json:"moreUnusable,omitempty"` // see SetUnusable
 
 	Results    Results `json:"results,omitempty"`
-	AllResults bool    `json:"allResults,omitempty"` // false if some did not fit, and in releases before 0.6.0
+	AllResults bool    `json:"allResults,omitempty"` // false if some did not fit
 
 	Outliers []Outlier `json:"outliers,omitempty"`
 
@@ -61,7 +61,7 @@ type Report struct {
 
 	Announced []netip.Addr `json:"announced,omitempty"` // addresses whose routes are enabled in its BGP speaker
 
-	Latency Latency `json:"latency,omitzero"` // absent in reports of earlier releases
+	Latency Latency `json:"latency,omitzero"`
 
 	Own []OwnProblem `json:"own,omitempty"` // problems that only this node can detect; at most MaxOwn
 

@@ -2,7 +2,6 @@ package plansync
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -87,15 +86,11 @@ func (sy *Syncer) handleSync(context.Context, cluster.NodeID, rpc.None) (syncRes
 }
 
 // SyncFrom gets another node's newest head and superseded plans without waiting for
-// gossip. An error response is not a failure, because nodes of earlier releases do not
-// know the method.
+// gossip.
 func (sy *Syncer) SyncFrom(ctx context.Context, id cluster.NodeID) error {
 	ctx, cancel := context.WithTimeout(ctx, syncTimeout)
 	defer cancel()
 	reply, err := callSync.Call(ctx, sy.o.RPC.CallAlive, id, rpc.None{})
-	if _, responded := errors.AsType[*cluster.RemoteError](err); responded {
-		return nil
-	}
 	if err != nil {
 		return err
 	}

@@ -28,9 +28,6 @@ import (
 
 const (
 	callCheck rpc.Method[request, response] = "preflight"
-	// callPreview is separate, so that release 0.4.0, which would use secrets, rejects it.
-	callPreview rpc.Method[request, response] = "preflight-preview"
-	callProbe   rpc.Method[request, response] = "preflight-probe"
 
 	callTimeout = 8 * time.Second
 	maxListed   = 5 // limit on the faults listed in a message
@@ -83,8 +80,10 @@ type Checker struct{ opts Options }
 func New(o Options) *Checker {
 	c := &Checker{o}
 	callCheck.Handle(o.Members, c.serve)
-	callPreview.Handle(o.Members, c.serve)
-	callProbe.Handle(o.Members, c.serve)
+	// Release 0.6.0 calls callCheck by these names too.
+	for _, alias := range []rpc.Method[request, response]{"preflight-preview", "preflight-probe"} {
+		alias.Handle(o.Members, c.serve)
+	}
 	return c
 }
 
@@ -100,11 +99,7 @@ func (c *Checker) Check(ctx context.Context, before, next *snapshot.Generation, 
 	if len(used) == 0 { // as in a new or rebuilt cluster, nothing shows which APIs are unused
 		used = trafficKeys(before.Service)
 	}
-	call := callCheck
-	if preview && len(next.Service.Secrets) > 0 {
-		call = callPreview
-	}
-	responses := c.askAll(ctx, c.gateways(), call, before, next, request{Used: used, Secrets: !preview})
+	responses := c.askAll(ctx, c.gateways(), before, next, request{Used: used, Secrets: !preview})
 	return violations(responses, catalogue.CheckDependencies, "break a working API")
 }
 
@@ -114,11 +109,11 @@ func (c *Checker) Probe(ctx context.Context, before, next *snapshot.Generation, 
 		return nil
 	}
 	nodes := append(c.opts.Members.Reachable(), members.Registration{Node: intent.Node{Name: c.opts.Node.Name}})
-	responses := c.askAll(ctx, nodes, callProbe, before, next, request{Probes: true, Secrets: !preview})
+	responses := c.askAll(ctx, nodes, before, next, request{Probes: true, Secrets: !preview})
 	return violations(responses, catalogue.CheckProbes, "make a working service fail its health checks")
 }
 
-func (c *Checker) askAll(ctx context.Context, nodes []members.Registration, call rpc.Method[request, response],
+func (c *Checker) askAll(ctx context.Context, nodes []members.Registration,
 	before, next *snapshot.Generation, ask request,
 ) map[string]response {
 	ask.Plan, _ = next.Bundle.Encode() // compiling the plan on the other nodes reports this error
@@ -130,9 +125,9 @@ func (c *Checker) askAll(ctx context.Context, nodes []members.Registration, call
 		if r.ID == "" {
 			out = c.findFaults(ctx, before, next, ask)
 		} else if !ask.Probes {
-			return call.Call(ctx, c.opts.Members.CallAlive, r.ID, ask)
-		} else if _, err = call.Call(ping, c.opts.Members.CallAlive, r.ID, request{}); err == nil {
-			out, err = call.Call(ctx, c.opts.Members.CallAlive, r.ID, ask)
+			return callCheck.Call(ctx, c.opts.Members.CallAlive, r.ID, ask)
+		} else if _, err = callCheck.Call(ping, c.opts.Members.CallAlive, r.ID, request{}); err == nil {
+			out, err = callCheck.Call(ctx, c.opts.Members.CallAlive, r.ID, ask)
 		}
 		if out.Passed {
 			cancel()

@@ -37,7 +37,7 @@ func (g fakeGateway) CheckBackend(ctx context.Context, s *configs.Service, b *ba
 
 func (fakeGateway) BackendDown(name string) bool { return name == "down" }
 
-// fakeMembers has one other gateway, which runs an earlier release if it has no handler.
+// fakeMembers has one other gateway, whose calls fail if it has no handler.
 type fakeMembers struct {
 	otherMethods
 	rpc.Mux
@@ -76,7 +76,7 @@ func TestCheck(t *testing.T) {
 	for _, tt := range []struct{ name, before, next, peer, want string }{
 		{"unusable everywhere", good, "a, backend: bad", "", "On eu-1, us-1, API a cannot use backend bad"},
 		{"unusable at the peer", good, "a, backend: only-us", "", "On eu-1, API a"},
-		{"older peer", good, "a, backend: only-us", "older", ""},
+		{"failing peer", good, "a, backend: only-us", "failing", ""},
 		{"disabled peer", good, "a, backend: only-us", "disabled", ""},
 		{"renamed", good, `b, serviceUrl: "http://b.not-us.test"`, "", "host b.not-us.test"},
 		{"no traffic", "idle, backend: good", "idle, backend: bad", "", ""},
@@ -108,7 +108,7 @@ func TestCheck(t *testing.T) {
 				},
 			})
 		}
-		if tt.peer != "older" {
+		if tt.peer != "failing" {
 			checker("eu", "westeurope", fakeMembers{Mux: peer})
 		}
 		got := checker("us", "westus2", fakeMembers{Mux: rpc.Mux{}, peer: peer}).Check(t.Context(), l.Generation, nodetest.Compile(t, fmt.Sprintf(document, tt.next)), false)

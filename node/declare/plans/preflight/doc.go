@@ -6,6 +6,6 @@
 // changed (faults.go).
 //
 // The check must not block a repair. It ignores operations that are already broken, backends of
-// other locations, and gateways that are out of service, unreachable or of an earlier release.
+// other locations, and gateways that are out of service or unreachable.
 // Check does not connect to backends, and does not cover destinations that depend on the request.
 package preflight

@@ -14,8 +14,6 @@ import (
 // using the next numbers. So only the first term counts up from 1. From
 // 2,000,000 on, every million is divided into blocks, one for each node, and a
 // promoted node continues in its own block of a later million.
-//
-// Other nodes take the number from the head, so all releases agree on it.
 const (
 	blockSize      = 1000
 	blocksPerRound = 1000

@@ -80,7 +80,6 @@ func (t traffic) known(r plandiff.Removal) bool {
 
 // queryTraffic calls this node and all name servers and gateways to find out which of
 // the keys have had traffic.
-// A node whose release does not record traffic fails the call, and is treated like an unreachable one.
 func (t *Tracker) queryTraffic(ctx context.Context, keys []plandiff.TrafficKey) traffic {
 	m := t.opts.Members
 	others := slices.DeleteFunc(m.Others(), func(r members.Registration) bool {
