@@ -85,33 +85,6 @@ type Plan struct {
 	Provision bool       `json:"provisional,omitempty" doc:"Whether the plan was read from a file by a node other than the primary. Any plan from the primary replaces it"`
 }
 
-// Folded lists the problems for display if the node is too old to report causes. A problem caused by another one is folded into
-// the line of its cause, whose text already names the affected problems of its own
-// kind.
-func (s Status) Folded() []Problem {
-	var out []Problem
-	at := map[string]int{}
-	for _, p := range s.Problems {
-		if p.FollowsFrom != "" {
-			continue
-		}
-		if _, known := at[p.Subject]; !known {
-			at[p.Subject] = len(out)
-		}
-		out = append(out, p)
-	}
-	for _, p := range s.Problems {
-		switch i, known := at[p.FollowsFrom]; {
-		case p.FollowsFrom == "", known && out[i].Code == p.Code:
-		case known:
-			out[i].Text += "; " + p.Text
-		default: // its cause is not in the list
-			out = append(out, p)
-		}
-	}
-	return out
-}
-
 // Ready reports whether the node is ready to serve.
 type Ready struct {
 	Ready   bool         `json:"ready"`

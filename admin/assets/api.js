@@ -65,12 +65,12 @@ export async function get(path, timeoutSeconds = 5) {
   }
 }
 
-// optional resolves to null if this node does not support the request.
+// optional resolves to null if the object does not exist, or this node lacks the role for the request.
 export async function optional(promise) {
   try {
     return await promise;
   } catch (err) {
-    if (err instanceof APIError && [404, 405, 501].includes(err.status)) return null;
+    if (err instanceof APIError && [404, 501].includes(err.status)) return null;
     throw err;
   }
 }

@@ -32,7 +32,6 @@ let visibleSince = Date.now();
 
 function selectedView() {
   const name = location.hash.slice(1).split("?")[0];
-  if (name === "why") return "trace"; // links from earlier releases
   return Object.hasOwn(views, name) ? name : "overview";
 }
 

@@ -48,7 +48,7 @@ async function resolve({ name, type, client, resolver }) {
 
 async function replay({ name, type, client, resolver, at }) {
   const reply = await get("/v1/resolve?" + encode({ name, type, client, resolver, at, explain: "true" }), 20);
-  return reply.at ? { reply, ttl: reply.answers.length > 0 ? reply.ttl : null } : null; // an older node ignores the time
+  return { reply, ttl: reply.answers.length > 0 ? reply.ttl : null };
 }
 
 // replaySections explains the answer of each group of name servers. It passes no profiles or

@@ -60,7 +60,7 @@ func (c *Client) Resolve(ctx context.Context, q api.ResolveRequest) (api.Resolve
 	if q.Explain {
 		query.Set("explain", "true")
 	}
-	if !q.At.IsZero() { // earlier releases reject the parameter
+	if !q.At.IsZero() {
 		query.Set("at", q.At.UTC().Format(time.RFC3339Nano))
 	}
 	return get[api.ResolveResult](ctx, c, "/v1/resolve", query)
@@ -539,7 +539,7 @@ func (c *Client) Stream(ctx context.Context, after string, handle func(api.Event
 	return c.StreamMatching(ctx, after, api.EventQuery{}, handle)
 }
 
-// StreamMatching is like Stream, with the filters of q. Nodes of earlier releases reject them.
+// StreamMatching is like Stream, with the filters of q.
 func (c *Client) StreamMatching(ctx context.Context, after string, q api.EventQuery, handle func(api.Event) error) error {
 	header := http.Header{"Accept": {"text/event-stream"}}
 	if after != "" {

@@ -87,15 +87,6 @@ func KindOf(err error) api.Kind {
 	return ""
 }
 
-// IsUnsupported reports whether a node does not know the path, the method or a query parameter of a
-// request. It reads the message, because released nodes have no error code for that.
-func IsUnsupported(err error) bool {
-	kind := KindOf(err)
-	return kind == api.NotAllowed ||
-		kind == api.NotFound && strings.Contains(err.Error(), `path "/v1/`) ||
-		kind == api.Invalid && strings.Contains(err.Error(), "unknown query parameter")
-}
-
 // unsentError is an error that occurred before any part of the request was sent.
 type unsentError struct{ error }
 

@@ -51,9 +51,3 @@ func (c *Client) EditResources(ctx context.Context, e api.ResourceEdit, t api.Ch
 	query := queryOf("bypass", strings.Join(t.Bypass, ","), "reason", t.Reason)
 	return mutate[api.Change](ctx, c, call{method: http.MethodPost, path: "/v1/plan/edit", query: query, body: e}, t)
 }
-
-// IsOlderRelease reports whether EditResources changed nothing because the node or the primary
-// does not support it. Released nodes have no error code for that.
-func IsOlderRelease(err error) bool {
-	return IsUnsupported(err) || KindOf(err) == api.Conflict && strings.Contains(err.Error(), api.OlderRelease)
-}

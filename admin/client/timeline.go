@@ -2,24 +2,15 @@ package client
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"meridian/admin/api"
 )
 
-// Timeline lists the newest events of the cluster that match q. A node of an earlier release returns
-// its own event log instead, which is an error if q has a filter.
+// Timeline lists the newest events of the cluster that match q.
 func (c *Client) Timeline(ctx context.Context, q api.EventQuery) (api.Events, error) {
 	query := queryOf(append(eventFilters(q), "timeline", "true", "limit", nonZero(q.Limit))...)
-	out, err := get[api.Events](ctx, c, "/v1/events", query)
-	if IsUnsupported(err) {
-		out, err = c.Events(ctx, "", q.Limit)
-	}
-	if err == nil && !out.Timeline && q.Filtered() {
-		return api.Events{}, errors.New("this node runs an earlier release, which keeps no history and cannot filter events; connect to an upgraded node")
-	}
-	return out, err
+	return get[api.Events](ctx, c, "/v1/events", query)
 }
 
 // eventFilters returns the arguments of queryOf for the filters of q.

@@ -114,12 +114,8 @@ func (s *tokenSource) get(ctx context.Context) string {
 	return s.token
 }
 
-// errNoIdentities is the error of a node that does not know sessions and identity tokens.
-var errNoIdentities = errors.New("the node runs an earlier release, which cannot check sessions or identity tokens; " +
-	"upgrade it, or use a token or the Unix socket without them")
-
-// checkIdentity asks once whether the server accepts the session or identity token. An earlier release would
-// ignore it on the Unix socket, and on loopback before any token exists, and treat the caller as an admin.
+// checkIdentity asks once whether the server accepts the session or identity token. If it does not, the
+// call has not been sent, and can go to another node that already knows the session or the issuer.
 func (s *server) checkIdentity(ctx context.Context, limit time.Duration, path string) error {
 	if s.knowsIdentity.Load() || !api.IsIdentity(s.tokens.get(ctx)) {
 		return nil
@@ -137,22 +133,7 @@ func (s *server) checkIdentity(ctx context.Context, limit time.Duration, path st
 		return nil
 	case KindOf(err) == "", KindOf(err) == api.Unauthorized:
 		return err
-	case !api.IsSession(s.tokens.get(ctx)) && s.refusesAnonymous(ctx, limit): // the token is meant for a proxy
-	case KindOf(err) == api.NotFound:
-		return errNoIdentities
-	default:
-		return err
 	}
 	s.knowsIdentity.Store(true)
 	return nil
-}
-
-// refusesAnonymous reports whether a proxy rejects a request without credentials, or redirects it to a login page.
-func (s *server) refusesAnonymous(ctx context.Context, limit time.Duration) bool {
-	response, err := s.sendWithin(ctx, limit, call{method: http.MethodGet, path: callerPath, anonymous: true})
-	if err == nil {
-		_ = response.Body.Close() // read only
-	}
-	f, ok := errors.AsType[*api.Fault](err)
-	return ok && f.Code != api.Unauthorized && f.Status >= http.StatusMultipleChoices && f.Status <= http.StatusForbidden
 }

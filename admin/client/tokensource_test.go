@@ -32,10 +32,10 @@ func TestIdentityTokenFileIsReadAgain(t *testing.T) {
 	}
 }
 
-func TestIdentitySkipsNodesThatCannotCheckIt(t *testing.T) {
-	var changes [3]atomic.Int32
+func TestIdentitySkipsNodesThatRefuseIt(t *testing.T) {
+	var changes [2]atomic.Int32
 	var servers []string
-	for i, refusal := range []api.Kind{api.NotFound, api.Unauthorized, ""} {
+	for i, refusal := range []api.Kind{api.Unauthorized, ""} {
 		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if r.Method != http.MethodGet {
 				changes[i].Add(1)
@@ -48,18 +48,18 @@ func TestIdentitySkipsNodesThatCannotCheckIt(t *testing.T) {
 		t.Cleanup(s.Close)
 		servers = append(servers, s.URL)
 	}
-	for n, want := range map[int]error{1: errNoIdentities, 3: nil} {
+	for n, want := range map[int]api.Kind{1: api.Unauthorized, 2: ""} {
 		c, err := New(Options{Servers: servers[:n], Token: api.SessionPrefix + "a"})
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := c.DeleteToken(t.Context(), "a", api.ChangeOptions{}); !errors.Is(err, want) {
-			t.Errorf("%d servers: got %v, want %v", n, err, want)
+		if _, err := c.DeleteToken(t.Context(), "a", api.ChangeOptions{}); KindOf(err) != want || want == "" && err != nil {
+			t.Errorf("%d servers: got %v, want %q", n, err, want)
 		}
 		c.Close()
 	}
-	if got := fmt.Sprint(changes[0].Load(), changes[1].Load(), changes[2].Load()); got != "0 0 1" {
-		t.Errorf("the servers got %s changes, want 0 0 1", got)
+	if got := fmt.Sprint(changes[0].Load(), changes[1].Load()); got != "0 1" {
+		t.Errorf("the servers got %s changes, want 0 1", got)
 	}
 }
 
@@ -84,29 +84,6 @@ func TestSessionGoesOnlyToServersThatKnowIt(t *testing.T) {
 		}
 		if got, err := c.Caller(t.Context()); got.Name != "Bearer "+token || c.ServerOfSession(t.Context(), token) != 1 {
 			t.Errorf("signed in at %s: got %+v, %v", signedInAt, got, err)
-		}
-		c.Close()
-	}
-}
-
-func TestTokenForAProxyReachesAnEarlierRelease(t *testing.T) {
-	for anonymous, want := range map[int]error{401: nil, 403: nil, 302: nil, 404: errNoIdentities, 502: errNoIdentities} {
-		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if r.Header.Get("Authorization") == "" {
-				w.WriteHeader(anonymous)
-			} else if r.URL.Path == callerPath {
-				w.Header().Set("Content-Type", "application/problem+json")
-				w.WriteHeader(http.StatusNotFound)
-			}
-			fmt.Fprintf(w, `{"code": %q}`, api.NotFound)
-		}))
-		t.Cleanup(s.Close)
-		c, err := New(Options{Servers: []string{s.URL}, Token: "a.b.c"})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if _, err := c.DeleteToken(t.Context(), "a", api.ChangeOptions{}); !errors.Is(err, want) {
-			t.Errorf("status %d without the token: got %v, want %v", anonymous, err, want)
 		}
 		c.Close()
 	}

@@ -150,10 +150,7 @@ func newClusterAudit(a *globalFlags, local *cobra.Command) *cobra.Command {
 		}
 		q.Since, q.Until = since.Time, until.Time
 		page, err := c.ClusterAudit(cmd.Context(), q)
-		if client.KindOf(err) == api.NotFound {
-			return errors.New("this node runs an earlier release, which lists only its own audit log; " +
-				"connect to an upgraded node")
-		} else if err != nil {
+		if err != nil {
 			return err
 		}
 		defer writeAuditNotes(cmd.ErrOrStderr(), &page)

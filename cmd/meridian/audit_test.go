@@ -108,7 +108,6 @@ func TestClusterAudit(t *testing.T) {
 		{current, "--after 1 --all", 1, "cannot be combined"},
 		{older, "", 0, "note: this is one node's log"},
 		{older, "", 0, "own entry"},
-		{older, "--caller x", 1, "connect to an upgraded node"},
 	} {
 		code, out, errs := lineOf(strings.Fields("audit " + tt.args + " --server " + tt.server)...)
 		if code != tt.code || !strings.Contains(out+errs, tt.want) {

@@ -147,12 +147,7 @@ func writeDrillWarnings(w io.Writer, d *api.Drill) {
 // drillRequests summarizes the request counts of a drill. d.Curve must not be empty.
 func drillRequests(d *api.Drill) string {
 	var failed uint64
-	for _, p := range d.Curve {
-		if p.Second > 0 {
-			failed += p.Errors
-		}
-	}
-	if d.FailedRequests != nil { // earlier releases have only the curve, which continues after the drill
+	if d.FailedRequests != nil {
 		failed = *d.FailedRequests
 	}
 	switch {

@@ -20,7 +20,7 @@ func TestWriteDrill(t *testing.T) {
 		"after 2 s: 0.0 % of answers, 25.0 % of arrivals, 3 errors since the start": {before, {Second: 1, Errors: 2}, {Second: 2, Arrivals: .25, Errors: 1}},
 	} {
 		var b strings.Builder
-		writeDrill(&b, &api.Drill{ID: "d1", State: "running", Curve: curve})
+		writeDrill(&b, &api.Drill{ID: "d1", State: "running", Curve: curve, FailedRequests: new(uint64(3))})
 		if got := b.String(); !strings.HasSuffix(got, "\n"+want+"\n") {
 			t.Errorf("got\n%swant %q last", got, want)
 		}
@@ -42,7 +42,10 @@ func TestWriteDrillMissing(t *testing.T) {
 func TestWriteDrillIncomplete(t *testing.T) {
 	for failed, want := range []string{"number of errors unknown", "at least 1 error"} {
 		var b strings.Builder
-		writeDrill(&b, &api.Drill{Curve: []api.DrillPoint{{Second: 1, Errors: uint64(failed)}}, Incomplete: []string{"the log of gateway us-1 is unavailable"}})
+		writeDrill(&b, &api.Drill{
+			Curve: []api.DrillPoint{{Second: 1}}, FailedRequests: new(uint64(failed)),
+			Incomplete: []string{"the log of gateway us-1 is unavailable"},
+		})
 		if got := b.String(); !strings.Contains(got, want) || !strings.Contains(got, "us-1") {
 			t.Errorf("got\n%swant %q and the reason", got, want)
 		}

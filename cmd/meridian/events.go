@@ -113,9 +113,6 @@ func writeEvent(w io.Writer, e *api.Event) {
 }
 
 func writeEventNotes(w io.Writer, all *api.Events) {
-	if !all.Timeline {
-		fmt.Fprintln(w, "note: this node runs an earlier release, which lists only its own events since it started")
-	}
 	if all.More {
 		fmt.Fprintln(w, "note: there are earlier events; use --until or --limit to see them")
 	}

@@ -21,25 +21,6 @@ func TestParseTime(t *testing.T) {
 	}
 }
 
-func TestHistoryFromEarlierRelease(t *testing.T) {
-	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		body := `{"events":[{"kind":"switched"}]}`
-		if r.URL.Query().Has("timeline") || r.URL.Query().Has("at") {
-			w.Header().Set("Content-Type", "application/problem+json")
-			w.WriteHeader(http.StatusUnprocessableEntity)
-			body = `{"status":422,"code":"invalid","detail":"validation failed","errors":[{"location":"query.timeline","message":"unknown query parameter"}]}`
-		}
-		w.Write([]byte(body))
-	}))
-	defer node.Close()
-	for line, works := range map[string]bool{"events": true, "events --since 1h": false, "events --follow --profile shop": false, "resolve shop --at 1h": false} {
-		code, out, errs := lineOf(append(strings.Fields(line), "--server", node.URL)...)
-		if (code == exitOK) != works || (out != "") != works || !strings.Contains(errs, "earlier release") {
-			t.Errorf("%s: got %d, %q, %q, want success: %t, and the release mentioned", line, code, out, errs, works)
-		}
-	}
-}
-
 func TestLocalEvents(t *testing.T) {
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body := `{"events":[{"kind":"plan_published"}]}`

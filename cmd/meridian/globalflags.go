@@ -91,10 +91,7 @@ func (a *globalFlags) withClient(do func(*cobra.Command, []string, *client.Clien
 			return err
 		}
 		defer c.Close()
-		if err = do(cmd, args, c); client.IsUnsupported(err) {
-			return fmt.Errorf("%w\nThe node may run an earlier release. Upgrade it, or use --server to connect to a newer one", err)
-		}
-		return suggestName(cmd, args, c, err)
+		return suggestName(cmd, args, c, do(cmd, args, c))
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"meridian/cmd/meridian/output"
 	"meridian/cmd/meridian/setup"
 )
 
@@ -17,7 +16,7 @@ func newInit() *cobra.Command {
 	cmd := subcommand("init [DIRECTORY]", func(cmd *cobra.Command, args []string) error {
 		c.Dir = append(args, cmp.Or(c.From, "."))[0]
 		c.In, c.Out, c.Err = cmd.InOrStdin(), cmd.OutOrStdout(), cmd.ErrOrStderr()
-		c.HasFlag, c.Interactive = cmd.Flags().Changed, output.IsInteractive(c.In, c.Err)
+		c.HasFlag = cmd.Flags().Changed
 		return c.Run()
 	})
 	f := cmd.Flags()

@@ -132,16 +132,15 @@ func contents(t *testing.T, dir string) (names []string, all string) {
 }
 
 // TestInitQuestions checks that a question is repeated after an invalid reply, and
-// that replies produce the same files as flags. The replies are those that earlier
-// releases expected.
+// that replies produce the same files as flags.
 func TestInitQuestions(t *testing.T) {
 	longtest.Mark(t)
 	asked, told := filepath.Join(t.TempDir(), "asked"), filepath.Join(t.TempDir(), "told")
 	answers := strings.Join([]string{
-		"nonsense", "gtm.example.com", "", // zone, name
+		"nonsense", "gtm.example.com", "", "", // zone, name, setup
 		"", "Frankfurt", "203.0.113", "203.0.113.10", "ftp://x", "203.0.113.20", "91,0", "50.1,8.7",
 		"West Europe", "", "198.51.100.20 198.51.100.21", "", // no machine there, no more locations
-		"gopher", "https", "0", "8443", "/health", "192.0.2.53:53", "",
+		"gopher", "https", "0", "8443", "/health", "192.0.2.53:53", "", "",
 	}, "\n")
 	var out, errs strings.Builder
 	if code := run([]string{"init", asked}, strings.NewReader(answers), &out, &errs); code != exitOK {
@@ -174,8 +173,8 @@ func TestInitQuestionsAboutGateways(t *testing.T) {
 	longtest.Mark(t)
 	prompted, flagged := t.TempDir(), t.TempDir()
 	replies := strings.Join([]string{
-		"gtm.example.com", "", "westus2", "203.0.113.10", "10.0.1.5", "", "", "8080", "/ready", "192.0.2.53:53",
-		"proxy", "gateways", "api.example.com", "", "ops@example.com", "no", "yes", "",
+		"gtm.example.com", "", "proxy", "gateways", "api.example.com",
+		"westus2", "203.0.113.10", "10.0.1.5", "", "", "8080", "/ready", "192.0.2.53:53", "", "ops@example.com", "no", "yes", "",
 	}, "\n")
 	var out, errs strings.Builder
 	if code := run([]string{"init", prompted}, strings.NewReader(replies), &out, &errs); code != exitOK || !strings.Contains(errs.String(), "only issued if you agree") {
@@ -199,8 +198,9 @@ func TestInitQuestionsAboutKubernetes(t *testing.T) {
 	longtest.Mark(t)
 	prompted, flagged := t.TempDir(), t.TempDir()
 	replies := strings.Join([]string{
-		"gtm.example.com", "", "westus2", "203.0.113.10", "shop.shop.svc", "westeurope", "198.51.100.7", "shop.shop.svc", "",
-		"", "8080", "", "", "", "not an address", "203.0.113.11", "eu.example.com", "meridian", "meridian:1.0", "none", "",
+		"gtm.example.com", "", "", "", // zone, name, setup, host names
+		"westus2", "203.0.113.10", "shop.shop.svc", "westeurope", "198.51.100.7", "shop.shop.svc", "",
+		"", "8080", "", "not an address", "203.0.113.11", "eu.example.com", "meridian", "meridian:1.0", "none", "", "",
 	}, "\n")
 	var out, errs strings.Builder
 	if code := run([]string{"init", prompted, "--kubernetes"}, strings.NewReader(replies), &out, &errs); code != exitOK {

@@ -90,13 +90,13 @@ func TestInitRefusesAddresses(t *testing.T) {
 func TestInitAsksAboutPeering(t *testing.T) {
 	longtest.SkipUnderRace(t)
 	replies := strings.Join([]string{
-		"gtm.example.com", "", "us-east-1", "203.0.113.10/10.0.1.4", "203.0.113.5+2001:db8:1::5",
-		"eu-west-1", "198.51.100.7/10.0.2.4", "198.51.100.5", "", "", "", "", "dns", "",
+		"gtm.example.com", "", "dns", "us-east-1", "203.0.113.10/10.0.1.4", "203.0.113.5+2001:db8:1::5",
+		"eu-west-1", "198.51.100.7/10.0.2.4", "198.51.100.5", "", "", "", "", "",
 	}, "\n")
-	for reply, want := range map[string]string{"yes\n": "10.0.2.4", "\n": "198.51.100.7", "": "198.51.100.7"} {
+	for reply, want := range map[string]string{"yes\n": "10.0.2.4", "\n": "198.51.100.7"} {
 		dir := t.TempDir()
 		var out, errs strings.Builder
-		if code := run([]string{"init", dir}, strings.NewReader(replies+reply), &out, &errs); code != exitOK {
+		if code := run([]string{"init", dir}, strings.NewReader(replies+reply+"no\n"), &out, &errs); code != exitOK {
 			t.Fatalf("reply %q: got exit %d\n%s", reply, code, errs.String())
 		}
 		_, files := contents(t, dir)

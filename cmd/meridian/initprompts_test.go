@@ -12,21 +12,17 @@ import (
 
 func TestInitPromptsTakeURLs(t *testing.T) {
 	const url = "https://10.0.1.5:8443"
-	for interactive, replies := range map[bool][]string{
-		true:  {"gtm.test", "", "gateways", "", "westus2", "", "192.0.2.1", url, "", "/health", "", "none"},
-		false: {"gtm.test", "", "westus2", "192.0.2.1", url, "", "", "", "/health", "", "dns", "", "", "none"},
-	} {
-		s := &setup.Init{
-			In: strings.NewReader(strings.Join(replies, "\n")), Err: io.Discard, Interactive: interactive,
-			HasFlag: func(string) bool { return false },
-		}
-		s.Method, s.Protocol = "Performance", "HTTP"
-		if err := s.Complete(); err != nil {
-			t.Fatalf("interactive %t: %v", interactive, err)
-		}
-		if b := s.Backends(); !s.Gateways || len(b) != 1 || b[0].URL.String() != url || s.ProbePath != "/health" {
-			t.Errorf("interactive %t: got gateways %t, %v and path %q", interactive, s.Gateways, b, s.ProbePath)
-		}
+	replies := []string{"gtm.test", "", "gateways", "", "westus2", "", "192.0.2.1", url, "", "/health", "", "none"}
+	s := &setup.Init{
+		In: strings.NewReader(strings.Join(replies, "\n")), Err: io.Discard,
+		HasFlag: func(string) bool { return false },
+	}
+	s.Method, s.Protocol = "Performance", "HTTP"
+	if err := s.Complete(); err != nil {
+		t.Fatal(err)
+	}
+	if b := s.Backends(); !s.Gateways || len(b) != 1 || b[0].URL.String() != url || s.ProbePath != "/health" {
+		t.Errorf("got gateways %t, %v and path %q", s.Gateways, b, s.ProbePath)
 	}
 }
 

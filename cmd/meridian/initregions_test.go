@@ -81,26 +81,24 @@ func TestInitTiedToRegion(t *testing.T) {
 	}
 }
 
-// TestInitAsksAboutRegions checks that only a user at a terminal is asked.
+// TestInitAsksAboutRegions checks that the question is asked unless a flag has answered it.
 func TestInitAsksAboutRegions(t *testing.T) {
 	for _, tt := range []struct {
-		method, reply              string
-		interactive, flagged, tied bool
+		method, reply string
+		flagged, tied bool
 	}{
-		{"Priority", "\n", true, false, false},
-		{"Priority", "perhaps\nYes\n", true, false, true},
-		{"Priority", "yes\n", false, false, false},
-		{"Priority", "yes\n", true, true, false},
-		{"Performance", "\n", true, false, false},
-		{"Performance", "yes\n", true, false, true},
-		{"Performance", "", false, false, false},
+		{"Priority", "\n", false, false},
+		{"Priority", "perhaps\nYes\n", false, true},
+		{"Priority", "yes\n", true, false},
+		{"Performance", "\n", false, false},
+		{"Performance", "yes\n", false, true},
 	} {
 		s := &setup.Init{
 			NodeFlags:   []string{"westus2=192.0.2.1"},
 			TargetFlags: []string{"westus2=192.0.2.2", "westeurope=192.0.2.3"},
 			// The replies give the zone, and accept the defaults up to the question about regions.
-			In:  strings.NewReader("gtm.test\n\n\n\n\n\n\n\n" + tt.reply),
-			Err: io.Discard, Interactive: tt.interactive,
+			In:      strings.NewReader("gtm.test\n\n\n\n\n\n\n\n" + tt.reply),
+			Err:     io.Discard,
 			HasFlag: func(name string) bool { return name == "target" || name == "tied-to-region" && tt.flagged },
 		}
 		s.Method, s.Protocol = tt.method, "HTTP"

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -57,17 +56,9 @@ func isDisabled(status *string) *bool {
 
 func writeLocations(w io.Writer, all *api.Locations) {
 	output.Table(w, []any{"LOCATION", "NAME", "STATUS", "EFFECTIVE", "PLAN", "OVERRIDE", "WHY"}, all.Locations, func(l *api.Location) []any {
-		return slices.Concat([]any{l.ID, l.Name, orFailing(w, l.Status, l.Failing)}, locationColumns(l), []any{l.Why})
+		row := []any{l.ID, l.Name, orFailing(w, l.Status, l.Failing)}
+		return slices.Concat(row, settingCells(l.Settings, "disableGateway"), []any{l.Why})
 	})
-}
-
-// locationColumns returns the EFFECTIVE, PLAN and OVERRIDE cells for disableGateway. If
-// the node reports no settings, only the effective value is known.
-func locationColumns(l *api.Location) []any {
-	if len(l.Settings) == 0 {
-		return []any{valueText("disableGateway", strconv.FormatBool(l.DisableGateway)), "-", "-"}
-	}
-	return settingCells(l.Settings, "disableGateway")
 }
 
 func writeLocation(w io.Writer, l *api.Location) {

@@ -71,7 +71,7 @@ func answers() map[string]any {
 	at := instant("2026-01-02T03:04:05Z")
 	later, expire := at.Add(40*time.Millisecond), at.Add(30*time.Second)
 	return map[string]any{
-		"GET /v1/status": api.Status{Node: "a-1", Zone: "gtm.test.", Plan: api.Plan{Serial: 7, Source: "s.yaml", Durable: true}, Problems: []api.Problem{{Severity: "warning", Code: "target_down", Text: "shop/us is down"}}},
+		"GET /v1/status": api.Status{Node: "a-1", Zone: "gtm.test.", Plan: api.Plan{Serial: 7, Source: "s.yaml", Durable: true}, Problems: []api.Problem{{Severity: "warning", Code: "target_down", Text: "shop/us is down"}}, Causes: []api.Cause{{Severity: "warning", Text: "shop/us is down"}}},
 		"GET /readyz":    api.Ready{Ready: true},
 		"GET /v1/resolve": api.ResolveResult{
 			Name: "shop.gtm.test.", Type: "A", Rcode: "NOERROR", Client: "203.0.113.0/24", Scope: 20, Profile: "shop", Reason: "available", TraceText: "step one",

@@ -96,7 +96,7 @@ func clusterAnswers() map[string]any {
 		"GET /v1/secrets":          api.Secrets{Secrets: []api.Secret{{Name: "backend-key", Kind: "value", Version: 3, Fingerprint: "f1", By: "token:alice", Used: []string{"namedValues[0]"}}}},
 		"GET /v1/tokens":           api.Tokens{Tokens: []api.Token{{Name: "ci", Role: "operator", By: "socket:0"}}},
 		"GET /v1/drills":           api.Drills{Drills: []api.Drill{{ID: "d2", Location: "westus2", Mode: "drain", State: "running", By: "token:alice"}, {ID: "d1", Location: "westus2", Mode: "loss", State: "ended", End: "expired", Verdict: "met"}}},
-		"GET /v1/drills/d2":        api.Drill{ID: "d2", Location: "westus2", Mode: "drain", State: "running", Curve: []api.DrillPoint{{Second: 30, Answers: 0, Arrivals: 0.25, Errors: 3}}, Signals: []api.SignalState{{Name: "ok", Kind: "abort", Good: true, Value: "200"}}},
+		"GET /v1/drills/d2":        api.Drill{ID: "d2", Location: "westus2", Mode: "drain", State: "running", FailedRequests: new(uint64(3)), Curve: []api.DrillPoint{{Second: 30, Answers: 0, Arrivals: 0.25, Errors: 3}}, Signals: []api.SignalState{{Name: "ok", Kind: "abort", Good: true, Value: "200"}}},
 		"GET /v1/drills/d2/report": map[string]string{"report": "of d2"},
 	}
 }

@@ -33,7 +33,7 @@ func longAnswers() map[string]any {
 	all["GET /v1/changes"] = api.Changes{Changes: []api.Change{{ID: strings.Repeat("0123456789abcdef", 3), Object: "location/westus2", Property: "disableGateway", Value: "true", By: "token:alice", Reason: long}}}
 	all["GET /v1/nodes"] = api.Nodes{Nodes: []api.Node{{Name: longName, Primary: true, ID: strings.Repeat("f", 32), Roles: []string{"dns", "gateway", "probe", "admin"}, Why: long}}}
 	all["GET /v1/locations/westus2"] = l
-	all["GET /v1/status"] = api.Status{Problems: []api.Problem{{Severity: "warning", Text: long}}}
+	all["GET /v1/status"] = api.Status{Causes: []api.Cause{{Severity: "warning", Text: long}}}
 	all["POST /v1/zone/check"] = api.ZoneCheck{Asked: []api.ZoneProbe{{Server: "10.0.0.1:53", Detail: long}}, Text: []string{long}}
 	return all
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"encoding/json"
-	"io"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -10,6 +9,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/configs"
+	"meridian/node/declare/plans/resource"
 )
 
 const editedPlan = `# The service.
@@ -35,15 +35,15 @@ apis:
   - {name: orders, path: /orders, backend: pool}
 `
 
-// planServer acts as a node of an earlier release. It serves a plan, and records the plan that replaces it.
-func planServer(t *testing.T, source, file string) (address string, put func() (document, ifMatch string)) {
+// planServer acts as a primary. It serves a plan, and records the result of an edit.
+func planServer(t *testing.T, source, file string) (address string, edited func() string) {
 	t.Helper()
 	b, err := configs.LoadBundle(file)
 	if err != nil {
 		t.Fatal(err)
 	}
 	version := api.PlanVersion{Term: 1, Seq: 4, Hash: b.Hash, Text: "1.4.0123456789ab"}
-	var document, ifMatch string
+	var document string
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var answer any
 		switch r.Method + " " + r.URL.Path {
@@ -52,28 +52,34 @@ func planServer(t *testing.T, source, file string) (address string, put func() (
 		case "GET /v1/plan/document":
 			answer = api.Bundle{Version: &version, Document: string(b.Document)}
 		case "POST /v1/plan/edit":
-			w.Header().Set("Content-Type", "application/problem+json")
-			w.WriteHeader(http.StatusNotFound)
-			answer = api.Fault{Status: http.StatusNotFound, Code: api.NotFound, Detail: `path "/v1/plan/edit" was not found`}
-		case "PUT /v1/plan":
-			var o api.PlanOrder
-			data, _ := io.ReadAll(r.Body)
-			if err := json.Unmarshal(data, &o); err != nil {
+			var e api.ResourceEdit
+			if err := json.NewDecoder(r.Body).Decode(&e); err != nil {
 				t.Error(err)
 			}
-			document, ifMatch = o.Plan.Document, r.Header.Get("If-Match")
-			answer = api.Change{Object: "plan", Reached: true}
+			switch after, err := resource.Apply(b, e); {
+			case source == "file":
+				answer = refuse(w, api.Conflict, "the plan is read from a file")
+			case err != nil:
+				answer = refuse(w, api.Invalid, err.Error())
+			default:
+				document, answer = string(after.Document), api.Change{Object: "plan", Reached: true}
+			}
 		default:
 			t.Errorf("asked for %s %s", r.Method, r.URL)
 		}
 		_ = json.NewEncoder(w).Encode(answer)
 	}))
 	t.Cleanup(s.Close)
-	return strings.TrimPrefix(s.URL, "http://"), func() (string, string) { return document, ifMatch }
+	return strings.TrimPrefix(s.URL, "http://"), func() string { return document }
 }
 
-// TestPlanEdits checks that an edit replaces the plan conditionally on its version,
-// and that the result compiles and equals the same edit made by hand.
+func refuse(w http.ResponseWriter, kind api.Kind, detail string) api.Fault {
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(kind.Status())
+	return api.Fault{Status: kind.Status(), Code: kind, Detail: detail}
+}
+
+// TestPlanEdits checks that the result of an edit compiles, and equals the same edit made by hand.
 func TestPlanEdits(t *testing.T) {
 	for _, tt := range []struct {
 		args     string
@@ -92,7 +98,7 @@ func TestPlanEdits(t *testing.T) {
 		{"backend create b2 url=http://192.0.2.31", "apis:\n", "  - {name: b2, url: \"http://192.0.2.31\"}\napis:\n"},
 	} {
 		file := write(t, t.TempDir(), "service.yaml", editedPlan)
-		server, put := planServer(t, "api", file)
+		server, edited := planServer(t, "api", file)
 		args := strings.Fields(tt.args)
 		for i := range args {
 			args[i] = strings.ReplaceAll(args[i], "|", " ")
@@ -101,14 +107,10 @@ func TestPlanEdits(t *testing.T) {
 			t.Errorf("%s: got exit %d, %s", tt.args, code, errs)
 			continue
 		}
-		document, ifMatch := put()
-		if ifMatch != `"1.4.0123456789ab"` {
-			t.Errorf("%s: got If-Match %s", tt.args, ifMatch)
-		}
 		if !strings.Contains(editedPlan, tt.old) {
 			t.Fatalf("the plan has no %q", tt.old)
 		}
-		got, want := canonicalOf(t, document), canonicalOf(t, strings.Replace(editedPlan, tt.old, tt.new, 1))
+		got, want := canonicalOf(t, edited()), canonicalOf(t, strings.Replace(editedPlan, tt.old, tt.new, 1))
 		if got != want {
 			t.Errorf("%s: got\n%s\nwant\n%s", tt.args, got, want)
 		}
@@ -131,7 +133,7 @@ func canonicalOf(t *testing.T, document string) string {
 // use, change nothing.
 func TestPlanEditRefusals(t *testing.T) {
 	file := write(t, t.TempDir(), "service.yaml", editedPlan)
-	server, put := planServer(t, "api", file)
+	server, edited := planServer(t, "api", file)
 	for _, tt := range []struct{ args, want string }{
 		{"profile delete shop", "still used by profile all endpoint shop"},
 		{"backend delete b1", "still used by backend pool service"},
@@ -146,7 +148,7 @@ func TestPlanEditRefusals(t *testing.T) {
 			t.Errorf("%s: got exit %d, %s\nwant 1 and %s", tt.args, code, errs, tt.want)
 		}
 	}
-	if document, _ := put(); document != "" {
+	if document := edited(); document != "" {
 		t.Errorf("the plan was replaced by %s", document)
 	}
 }
@@ -155,7 +157,7 @@ func TestPlanEditRefusals(t *testing.T) {
 // which lines to change.
 func TestPlanEditsInFile(t *testing.T) {
 	file := write(t, t.TempDir(), "service.yaml", editedPlan)
-	server, put := planServer(t, "file", file)
+	server, edited := planServer(t, "file", file)
 	for _, tt := range []struct{ args, want string }{
 		{"endpoint set shop/us weight=5", file + ":13\n- {name: us, target: 192.0.2.10}\n+ {name: us, target: 192.0.2.10, weight: 5}\n"},
 		{"endpoint create shop/asia target=192.0.2.12", file + ":13\n+ {name: asia, target: 192.0.2.12}\n"},
@@ -170,7 +172,7 @@ func TestPlanEditsInFile(t *testing.T) {
 	if _, _, errs := lineOf("--server", server, "endpoint", "set", "shop/us", "weight=5"); !strings.Contains(strings.ReplaceAll(errs, `"`, ""), want) {
 		t.Errorf("another machine's file: got\n%s\nwant %s", errs, want)
 	}
-	if document, _ := put(); document != "" {
+	if document := edited(); document != "" {
 		t.Errorf("the plan was replaced by %s", document)
 	}
 }

@@ -171,11 +171,6 @@ func writeProblems(w io.Writer, s *api.Status, all bool) {
 	if s.OK && !slices.ContainsFunc(s.Causes, func(c api.Cause) bool { return c.Severity != catalogue.Info }) {
 		fmt.Fprintln(w, allIsWell(s.Problems))
 	}
-	if len(s.Causes) == 0 { // the node runs an earlier release
-		for _, p := range s.Folded() {
-			output.Line(w, "%s: %s", p.Severity, p.Text)
-		}
-	}
 	if len(s.Causes) > 0 && isOwnView(s) {
 		fmt.Fprintln(w, "This node cannot reach most locations, so the following is only its own view.")
 	}

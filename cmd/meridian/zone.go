@@ -86,7 +86,6 @@ func writeZoneCheck(w io.Writer, z *api.ZoneCheck) {
 // writeHostChecks prints the warnings last, where a long list cannot hide them.
 func writeHostChecks(w io.Writer, hosts *api.HostChecks) {
 	if hosts == nil {
-		fmt.Fprintln(w, "note: host names were not checked, because this node runs an earlier release")
 		return
 	}
 	write := func(result api.HostResult, label string) (count int) {

@@ -446,7 +446,7 @@ func (s *browserTab) checkLatency(t *testing.T) {
 func (s *browserTab) checkAllViews(t *testing.T) {
 	t.Helper()
 	checker := fetchAxe(t)
-	s.do(t, chromedp.Evaluate(`location.hash = "why?name=contoso&client=193.99.144.80"`, nil)) // the name of Trace in earlier releases
+	s.do(t, chromedp.Evaluate(`location.hash = "trace?name=contoso&client=193.99.144.80"`, nil))
 	s.shows(t, "main", "Endpoints of contoso")
 	s.accessible(t, checker, "trace")
 	views := []string{"history", "profiles", "apis", "backends", "latency", "drills", "cluster", "audit", "overview"}

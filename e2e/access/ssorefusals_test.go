@@ -9,14 +9,12 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"os"
 	"strings"
 	"testing"
 	"time"
 
 	"meridian/admin/api"
 	"meridian/e2e/harness"
-	"meridian/internal/testing/hosttest"
 )
 
 // expectAdmin sends "METHOD path body" with pairs of header names and values, and checks the response.
@@ -158,39 +156,4 @@ func TestSignInRefusals(t *testing.T) {
 			"would change who can use the admin API (- access.signIn")
 		local.can(r.Server(), "plan rollback 1.1 --dry-run --bypass access,liveTraffic --reason test")
 	})
-}
-
-// TestIdentitiesWithEarlierRelease downgrades a node to a release without single sign-on. By default, it is
-// the one that the disaster suite builds, because building another takes minutes.
-func TestIdentitiesWithEarlierRelease(t *testing.T) {
-	harness.Parallel(t)
-	released := hosttest.Release(t, harness.Root, cmp.Or(os.Getenv("E2E_RELEASE"), "884a5190"))
-	issuer := startFakeIssuer(t)
-	c, _ := startTeams(t)
-	current, earlier := c.Regions[0], c.Regions[1]
-	current.AwaitApplied(t, current.MustPut(t, c.Proposed(issuer.accessSection("pay"))), len(c.Regions))
-	bearers := []string{issuer.session(t, current, nil), issuer.token()}
-	earlier.Kill()
-	earlier.Process = hosttest.Start(t, nil, released, "serve", "-c", earlier.Path("node.yaml"))
-	anonymous := newUserCLI(t)
-	anonymous.awaits(earlier.Server(), "token list", "team")
-
-	const command, refusal = "location disable westus2", "the node runs an earlier release"
-	for _, bearer := range bearers {
-		expectAdmin(t, earlier, 401, "", "GET /v1/tokens", "Authorization", "Bearer "+bearer)
-		expectAdmin(t, earlier, 401, "", "GET /v1/tokens", "Cookie", "meridian="+bearer)
-		team := newUserCLI(t, "MERIDIAN_TOKEN="+bearer)
-		team.cannot(earlier.AdminAddress(), command, "token")
-		team.cannot(earlier.Server(), command, refusal)
-		for _, first := range []string{earlier.AdminAddress(), earlier.Server()} {
-			team.can(first+","+current.AdminAddress(), "whoami", "(admin of pay)")
-		}
-	}
-
-	current.Command(t, "token", "delete", "team", "--wait", "none")
-	anonymous.awaits(earlier.AdminAddress(), "token list", "") // without tokens, its loopback is open
-	anonymous.cannot(current.AdminAddress(), "token list", "authentication is required")
-	for _, bearer := range bearers {
-		newUserCLI(t, "MERIDIAN_TOKEN="+bearer).cannot(earlier.AdminAddress(), command, refusal)
-	}
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"meridian/admin/api"
 	"meridian/e2e/harness"
 	"meridian/internal/testing/hosttest"
 )
@@ -75,22 +76,30 @@ func loseRegions(t *testing.T, c *harness.Cluster, n int) time.Duration {
 	return named
 }
 
-// oneLineEach waits until status shows one line for each dead region, and none for the
-// consequences.
+// oneLineEach waits until status has one problem for each dead region, from which the
+// consequences follow.
 func oneLineEach(t *testing.T, c *harness.Cluster, dead int) {
 	t.Helper()
 	left := c.Regions[dead]
 	hosttest.Eventually(t, harness.StartTime, "one line for each dead region", func() (bool, string) {
 		s, err := left.API.Status(t.Context())
 		told, others := 0, 0
-		for _, p := range s.Folded() {
+		for _, p := range s.Problems {
 			switch p.Code {
 			case "location_lost":
-				if strings.Contains(p.Text, " is down") && strings.Contains(p.Text, " cannot be reached") {
+				explains := func(text string) bool {
+					return strings.Contains(p.Text, text) || slices.ContainsFunc(s.Problems, func(q api.Problem) bool {
+						return q.FollowsFrom == p.Subject && strings.Contains(q.Text, text)
+					})
+				}
+				if explains(" is down") && explains(" cannot be reached") {
 					told++
 				}
 			case "node_unreachable", "target_down", "capacity", "breaker_open":
-				others++
+				isCause := func(q api.Problem) bool { return q.Subject == p.FollowsFrom && q.FollowsFrom == "" }
+				if p.FollowsFrom == "" || !slices.ContainsFunc(s.Problems, isCause) {
+					others++
+				}
 			}
 		}
 		return err == nil && told == dead && others == 0, fmt.Sprintf("%v %+v", err, s.Problems)

@@ -50,8 +50,7 @@ func call[T any](ctx context.Context, c *cluster, request func(context.Context) 
 func (c *cluster) resource(ctx context.Context, kind, name string) (api.Resource, error) {
 	found, err := call(ctx, c, func(ctx context.Context) (api.Resource, error) { return c.client.TaggedResource(ctx, kind, name) })
 	if client.KindOf(err) == api.NotFound {
-		// A node that lacks the route responds with 404 too, but cannot list the entries either.
-		_, err = call(ctx, c, func(ctx context.Context) (api.Resources, error) { return c.client.Resources(ctx, kind, "") })
+		return found, nil
 	}
 	return found, err
 }

@@ -31,7 +31,7 @@ func isUnconfirmed(err error) bool {
 const anyETag = "*"
 
 // primaryHas reports whether the primary's plan has an entry with an ETag. It asks with the dry run
-// of an empty update, which nodes of all releases pass on to the primary.
+// of an empty update, which every node passes on to the primary.
 // The audit log records that dry run, so even a Terraform plan can add entries to it.
 func (c *cluster) primaryHas(ctx context.Context, kind, name, etag string) (bool, error) {
 	edit := api.ResourceEdit{Changes: []api.ResourceChange{{Action: api.ActionUpdate, Kind: kind, Name: name, IfMatch: etag}}}

@@ -37,8 +37,6 @@ func advice(err error) string {
 		return "The change was not applied. To skip a safety check, add its name to bypass in the provider block."
 	case kind == api.Conflict && strings.Contains(text, "planSource: file"):
 		return "Terraform can change the plan only with planSource: api in the node files."
-	case client.IsUnsupported(err):
-		return "This node is too old for the provider. Upgrade it first."
 	case kind == api.Unauthorized:
 		return "Set token or token_file in the provider block, or MERIDIAN_TOKEN, to a valid token."
 	}

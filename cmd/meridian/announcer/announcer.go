@@ -78,9 +78,6 @@ func (a *announcer) poll(ctx context.Context, speaker api.BGPSpeaker) error {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	list, err := a.o.Routes(ctx, speaker)
-	if err != nil && speaker.SessionDown != nil { // nodes before 0.6.0 reject this field
-		list, err = a.o.Routes(ctx, api.BGPSpeaker{Routes: speaker.Routes})
-	}
 	if err != nil {
 		if _, gone := errors.AsType[*client.ConnectError](err); gone || time.Since(a.responded) >= patience {
 			a.routes = map[string]api.BGPRoute{}

@@ -113,15 +113,14 @@ func problemsOf(b *configs.Bundle) error {
 }
 
 // Edit has the primary apply an edit. If the plan is read from a file, the error says how
-// to edit that file. If a node of an earlier release is involved, it replaces the whole plan.
+// to edit that file.
 func Edit(ctx context.Context, c *client.Client, e api.ResourceEdit, t api.ChangeOptions) (api.Change, error) {
 	out, refusal := c.EditResources(ctx, e, t)
-	older := client.IsOlderRelease(refusal)
-	if !older && client.KindOf(refusal) != api.Conflict {
+	if client.KindOf(refusal) != api.Conflict {
 		return out, refusal
 	}
 	p, err := c.Plan(ctx)
-	if err != nil || !older && p.Source != "file" {
+	if err != nil || p.Source != "file" {
 		return out, refusal
 	}
 	before, _, err := Fetch(ctx, c, p.Version.Text)
@@ -132,10 +131,7 @@ func Edit(ctx context.Context, c *client.Client, e api.ResourceEdit, t api.Chang
 	if err != nil {
 		return out, err
 	}
-	if p.Source == "file" {
-		return out, fileEditInstructions(&p, before, after, e.Changes[0])
-	}
-	return c.PutPlan(ctx, canonicalPlan(after), p.Version.Text, t)
+	return out, fileEditInstructions(&p, before, after, e.Changes[0])
 }
 
 // fileEditInstructions returns an error that shows a change, and where to make it.

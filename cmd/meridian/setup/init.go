@@ -25,9 +25,8 @@ type Init struct {
 	Force                                bool
 	HasFlag                              func(name string) bool // reports whether the user has passed a flag
 
-	In          io.Reader // replies to questions
-	Out, Err    io.Writer
-	Interactive bool // whether the replies come from a terminal
+	In       io.Reader // replies to questions
+	Out, Err io.Writer
 }
 
 // ChoiceFlag is a flag that accepts one of a few values.

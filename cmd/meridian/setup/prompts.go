@@ -73,11 +73,7 @@ func appendTo(list *[]string) func(string) error {
 func (p *prompter) complete() error {
 	steps := []func() error{p.coordinates, p.kubernetes, p.certificateSource, p.certificateDetails}
 	if len(p.missingBasics()) > 0 {
-		basics := []func() error{p.names, p.kindOfSetup, p.locations, p.healthChecks}
-		if !p.Interactive { // scripts for earlier releases pipe in their replies in this order
-			basics = []func() error{p.names, p.locations, p.healthChecks, p.kindOfSetup}
-		}
-		steps = slices.Concat(basics, steps)
+		steps = slices.Concat([]func() error{p.names, p.kindOfSetup, p.locations, p.healthChecks}, steps)
 		steps = append(steps, p.peering, p.tiedToRegion)
 	}
 	for _, step := range steps {
@@ -162,12 +158,7 @@ func (p *prompter) location(at *site) error {
 		fmt.Fprintln(p.Err, "  gateways need a Meridian node in every location; to start again, press Ctrl-C")
 	}
 	if len(at.Servers) == 0 {
-		err := p.ask(servers, "", eachWord(func(word string) error {
-			if !p.Interactive && !p.HasFlag("target") && parseBackendURL(word) != nil {
-				p.Gateways = true // only gateways use URLs
-			}
-			return p.addOwnServer(at.Name, word)
-		}))
+		err := p.ask(servers, "", eachWord(func(word string) error { return p.addOwnServer(at.Name, word) }))
 		if err != nil {
 			return err
 		}
@@ -206,7 +197,7 @@ func (p *prompter) kubernetes() error {
 }
 
 func (p *prompter) healthChecks() error {
-	err, needsPort := p.checkUnusedFlags(p.HasFlag), !p.Interactive || !p.hasOnlyURLs()
+	err, needsPort := p.checkUnusedFlags(p.HasFlag), !p.hasOnlyURLs()
 	if err == nil && needsPort {
 		allowed := slices.DeleteFunc(protocols(), func(name string) bool { return name == "TCP" && p.Gateways })
 		err = p.askUnless("protocol", "Protocol of your servers ("+strings.Join(allowed, " or ")+")", p.Protocol,
@@ -224,8 +215,7 @@ func (p *prompter) healthChecks() error {
 	return err
 }
 
-// kindOfSetup asks whether to put gateways in front of the servers. It may stay
-// unanswered, so that scripts for earlier releases still get a DNS-only setup.
+// kindOfSetup asks whether to put gateways in front of the servers.
 func (p *prompter) kindOfSetup() error {
 	if slices.ContainsFunc([]string{"target", "backend"}, p.HasFlag) || p.Protocol == "TCP" {
 		return nil
@@ -235,7 +225,7 @@ func (p *prompter) kindOfSetup() error {
   gateways  Through Meridian's gateways, which terminate TLS and apply policies.
 `)
 	kind, byDefault := "", "dns"
-	if p.HasServices() || p.Gateways || p.Kubernetes && p.Interactive {
+	if p.HasServices() || p.Gateways || p.Kubernetes {
 		byDefault = "gateways"
 	}
 	err := p.ask("Setup", byDefault, func(reply string) error {
@@ -245,23 +235,17 @@ func (p *prompter) kindOfSetup() error {
 		if p.Gateways && kind == "dns" {
 			return errors.New("servers that are given as URLs need gateways")
 		}
-		i := slices.IndexFunc(p.Sites, func(at *site) bool { return at.Nodes == 0 })
-		if i >= 0 && kind == "gateways" && !p.Interactive {
-			kind = ""
-			return fmt.Errorf("gateways need a Meridian node in every location, and %s has none", p.Sites[i].Name)
-		}
 		return nil
 	})
 	if err != nil || kind == "dns" {
-		return nil //nolint:nilerr // the end of the input selects the default
+		return err
 	}
 	p.Gateways = true
 	p.inferTLS()
 	return p.askUnless("hostname", "Other host names that clients will use, such as api.example.com (optional)", "", appendTo(&p.Hostnames))
 }
 
-// peering asks whether nodes that have private addresses should use them. It comes after
-// the questions of 0.4.0 and may stay unanswered, because scripts have no reply to it.
+// peering asks whether nodes that have private addresses should use them.
 func (p *prompter) peering() error {
 	if len(p.Machines) < 2 || p.Kubernetes || slices.ContainsFunc(p.Machines, func(m machine) bool { return !m.BehindNAT() }) {
 		return nil
@@ -269,16 +253,15 @@ func (p *prompter) peering() error {
 	var reply string
 	err := p.askUnless("private-peering", "Can the nodes reach each other at their private addresses (yes or no)", "no",
 		func(text string) error { return choose(&reply, text, []string{"yes", "no"}) })
-	if err == nil && reply == "yes" {
+	if reply == "yes" {
 		p.PrivatePeering = true
 	}
-	return nil
+	return err
 }
 
-// tiedToRegion asks whether clients may be moved between regions. It asks only at a terminal, because
-// scripts for earlier releases have no reply to it.
+// tiedToRegion asks whether clients may be moved between regions.
 func (p *prompter) tiedToRegion() error {
-	if !p.Interactive || len(p.Serving()) < 2 {
+	if len(p.Serving()) < 2 {
 		return nil
 	}
 	return p.askUnless("tied-to-region", "Are sessions or data tied to one region? (yes or no)", p.regionAnswer(),

@@ -58,7 +58,8 @@ func TestManyFindingsTakeOneLine(t *testing.T) {
 	for i := range 500 {
 		all = append(all, finding{steering.Target{Profile: routing.ProfileName(fmt.Sprint("p", i)), Location: eu}, warning, "requests_failing", "", "text"})
 	}
-	if got := (api.Status{Problems: summarize(all)}).Folded(); len(got) != 1 || !strings.HasPrefix(got[0].Text, "500 services") || len(got[0].Text) > 300 {
+	got := slices.DeleteFunc(summarize(all), func(p api.Problem) bool { return p.FollowsFrom != "" })
+	if len(got) != 1 || !strings.HasPrefix(got[0].Text, "500 services") || len(got[0].Text) > 300 {
 		t.Errorf("got %+v, want one short summary", got)
 	}
 }

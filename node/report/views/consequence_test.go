@@ -9,8 +9,8 @@ import (
 	"meridian/internal/catalogue"
 )
 
-// TestConsequences checks that problems caused by a lost location or node are grouped into one
-// line, and that unrelated ones stay separate.
+// TestConsequences checks that problems caused by a lost location or node name it as their
+// cause, and that unrelated ones do not.
 func TestConsequences(t *testing.T) {
 	causes := map[string][]string{
 		"target/g1": {"location/westus", "node/one"}, "target/g2": {"location/westus", "node/two"}, "location/westus": {"location/westus", "node/one"},
@@ -29,14 +29,17 @@ func TestConsequences(t *testing.T) {
 		{Code: catalogue.LocationLost, Subject: "location/japan", Text: "no gateway of japan is up"},
 	}
 	setFollowsFrom(problems, causes)
-	problems = append(problems, api.Problem{Subject: "target/g4", Text: "g4 is down", FollowsFrom: "node/untold"})
-	var got []string
-	for _, p := range (&api.Status{Problems: problems}).Folded() {
-		got = append(got, p.Text)
+	got := map[string][]string{}
+	for _, p := range problems {
+		got[p.FollowsFrom] = append(got[p.FollowsFrom], p.Text)
 	}
-	want := []string{
-		"node one cannot be reached; g1 is down; 0 of 1 nodes are alive", "g2 is down", "shop is down", "clients are still sent to g1",
-		"no gateway of japan is up; node three cannot be reached; g3 is down; 0 of 1 nodes are alive", "g4 is down",
+	want := map[string][]string{
+		"": {
+			"node one cannot be reached", "g2 is down", "shop is down", "clients are still sent to g1",
+			"no gateway of japan is up",
+		},
+		"node/one":       {"g1 is down", "0 of 1 nodes are alive"},
+		"location/japan": {"node three cannot be reached", "g3 is down", "0 of 1 nodes are alive"},
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)

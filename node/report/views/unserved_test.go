@@ -41,7 +41,7 @@ profiles:
 	})
 	all := liveView{l}.unserved()
 	var got []string
-	for _, p := range (api.Status{Problems: all}).Folded() {
+	for _, p := range slices.DeleteFunc(all, func(p api.Problem) bool { return p.FollowsFrom != "" }) {
 		got = append(got, p.Severity+" "+p.Subject+" "+p.Text)
 	}
 	slices.Sort(got)
