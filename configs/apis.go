@@ -73,10 +73,10 @@ func (c *apiCompiler) api(d *APIDocument, i int, p *yamldoc.Path) {
 	c.r.Distinct(d.Protocols, p.Key("protocols"))
 	out := pipeline.API{
 		Name: d.Name, DisplayName: cmp.Or(d.DisplayName, d.Name), Revision: cmp.Or(d.Revision, "1"), Version: d.Version,
-		Protocols: d.Protocols, AsWritten: d.AmbiguousPaths == "asWritten", HostHeader: c.hostHeader(d.HostHeader),
+		Protocols: d.Protocols, AsWritten: d.AmbiguousPaths == "asWritten", HostHeader: hostHeader(d.HostHeader),
 		Path: c.apiPath(d.Path, p.Key("path")), Hosts: c.hostPatterns(d.Hosts, p.Key("hosts")),
 	}
-	out.SecondAttempt = yamldoc.Or(d.SecondAttempt, c.defaults.secondAttempt)
+	out.SecondAttempt = yamldoc.Or(d.SecondAttempt, true)
 	out.Access = c.access(d, p)
 	c.policies.options.Subscriptions = out.ChecksKeys()
 	c.claimRoute(&out, i, p)
@@ -180,7 +180,7 @@ func (c *apiCompiler) destination(d *APIDocument, p *yamldoc.Path) (backend stri
 			return "", nil
 		}
 		c.backends.requireHTTP(b, p.Key("backend"))
-		if d.HostHeader != "" && d.Policies == nil && c.doc.Policies == nil && len(d.Operations) == 0 {
+		if d.HostHeader != "" && !c.doc.mayRunPolicies(d) {
 			c.r.Warn(p.Key("hostHeader"), "does not apply to backend %s; set it on that backend or its members",
 				yamldoc.Quote(b.Name))
 		}
@@ -189,6 +189,11 @@ func (c *apiCompiler) destination(d *APIDocument, p *yamldoc.Path) (backend stri
 		return "", yamldoc.Parsed(c.r, d.ServiceURL, p.Key("serviceUrl"), netparse.BackendURL)
 	}
 	return "", nil
+}
+
+// mayRunPolicies is false if no policy can apply to an API.
+func (d *ServiceDocument) mayRunPolicies(api *APIDocument) bool {
+	return api.Policies != nil || d.Policies != nil || len(api.Operations)+len(d.Products) > 0
 }
 
 // operationsOf compiles the operations of an API. Operations without policies share the

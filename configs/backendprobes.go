@@ -56,7 +56,7 @@ func (c *backendCompiler) backendCheck(d MonitorDocument, tls *BackendTLSDocumen
 	c.checks.checkRequest(&m, p)
 	c.checks.checkTLS(&d.TLS, m.Protocol, p.Key("tls"))
 	m.Port = c.probePort(&m, b, p)
-	check := c.checks.checkOf(c.defaults.complete(m, targetCheck), nil)
+	check := c.checks.checkOf(completeTiming(m, targetCheck, builtInTiming(targetCheck)), nil)
 	if check.Protocol.Takes(healthprobe.SettingHeaders) && !b.HostHeader.KeepsClients(b.URL) { // see hostHeaders
 		host := b.URL.Host
 		if d.Port != 0 {

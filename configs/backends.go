@@ -58,8 +58,7 @@ func (c *backendCompiler) compile() {
 // compiledBackend is a backend of type Single, without its region.
 type compiledBackend struct {
 	backend.Backend
-	probe   *healthprobe.Target // may be nil
-	edition int                 // of the defaults that it was compiled with
+	probe *healthprobe.Target // may be nil
 }
 
 // addBackend adds a backend of type Single. Later plans reuse it if it refers to nothing else.
@@ -69,7 +68,7 @@ func (c *backendCompiler) addBackend(d *BackendDocument, p *yamldoc.Path) {
 		cache = &own.Compiled
 	}
 	b, _ := cache.Load().(*compiledBackend)
-	if b == nil || b.edition != c.defaults.edition {
+	if b == nil {
 		references, problems := c.secrets.references, c.r.Count()
 		b = c.singleBackend(d, p)
 		if c.r.CleanSince(problems) && c.secrets.references == references {
@@ -118,7 +117,7 @@ func (c *backendCompiler) singleBackend(d *BackendDocument, p *yamldoc.Path) *co
 	}
 	if out.URL != nil {
 		if out.Kind() == backend.Requests {
-			out.HostHeader = c.hostHeader(d.HostHeader)
+			out.HostHeader = hostHeader(d.HostHeader)
 		}
 		c.checkSchemeSettings(d, &out, p)
 		out.Service = c.backendService(d, &out, p)
@@ -126,7 +125,7 @@ func (c *backendCompiler) singleBackend(d *BackendDocument, p *yamldoc.Path) *co
 			probe = new(c.backendProbe(d, &out, p.Key("probe")))
 		}
 	}
-	return &compiledBackend{out, probe, c.defaults.edition}
+	return &compiledBackend{out, probe}
 }
 
 // checkSchemeSettings reports settings that do not apply to the scheme of the backend's

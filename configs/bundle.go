@@ -34,11 +34,15 @@ const bundleName = "service.json"
 type Bundle struct {
 	Document []byte // canonical JSON; nil if the document has errors
 	Files    []File // sorted by name
-	Hash     string // SHA-256 of Document and Files, in hex
+	Hash     string // SHA-256 of Document and Files, in hex; a migrated plan keeps the one that it was stored with
 
-	// FormerHash is the hash that earlier releases computed from the same text. It differs
-	// from Hash only for documents that they encoded incorrectly.
-	FormerHash string
+	stored         *storedBundle // the content that has Hash, if that is not Document and Files
+	formerDocument []byte        // what early releases encoded instead of Document, if that differs
+
+	// These say where the document came from. See migrate.go.
+	unmarked bool        // its author has not written the marker
+	edited   bool        // a program has derived it from a plan
+	migrated atomic.Bool // it has keys from a migration that its author may not know
 
 	split    atomic.Pointer[[]yamldoc.Section] // caches Sections
 	parts    yamldoc.SharedParts               // for the next bundle
@@ -87,17 +91,27 @@ func newBundle(dir, name string, data []byte, read func(file string) ([]byte, er
 // Successor is like NewBundle for a JSON document that a program has written. It reuses the unchanged parts
 // of b, which may be nil. Problems are reported with the line numbers of the indented JSON.
 func (b *Bundle) Successor(name string, data []byte, read func(file string) ([]byte, error)) (*Bundle, error) {
+	if problem := yamldoc.Oversize(data); problem != "" {
+		return nil, yamldoc.Problems{{File: name, Line: 1, Column: 1, Message: problem}}
+	}
+	next, err := b.successor(name, data, read)
+	if err != nil {
+		return nil, err
+	}
+	next.edited = true
+	next.checkSize()
+	return next, nil
+}
+
+// successor is Successor without the limits on size.
+func (b *Bundle) successor(name string, data []byte, read func(file string) ([]byte, error)) (*Bundle, error) {
 	next := &Bundle{r: yamldoc.NewReport(&yamldoc.Source{Name: name})}
 	b = cmp.Or(b, &Bundle{})
 	next.Reuse(b)
-	problem := yamldoc.Oversize(data)
-	if problem == "" {
-		next.r.Root = yamldoc.ParseParts(string(data), b.parts, next.r)
+	if next.r.Root = yamldoc.ParseParts(string(data), b.parts, next.r); next.r.Root == nil {
+		return nil, yamldoc.Problems{{File: name, Line: 1, Column: 1, Message: "the document is not a valid JSON object"}}
 	}
-	if next.r.Root == nil {
-		return nil, yamldoc.Problems{{File: name, Line: 1, Column: 1, Message: cmp.Or(problem, "the document is not a valid JSON object")}}
-	}
-	return next.load(read)
+	return next, next.decode(read)
 }
 
 // Reuse lets b take the records and compiled policies that it has in common with another bundle.
@@ -108,27 +122,43 @@ func (b *Bundle) Reuse(other *Bundle) {
 
 // load completes a bundle whose document has been parsed.
 func (b *Bundle) load(read func(file string) ([]byte, error)) (*Bundle, error) {
+	if err := b.decode(read); err != nil {
+		return nil, err
+	}
+	b.checkSize()
+	return b, nil
+}
+
+func (b *Bundle) decode(read func(file string) ([]byte, error)) error {
 	r := b.r
 	if r.Root.Lookup("include") != nil {
 		b.mergeIncludes(read)
 	}
+	b.addMarker()
 	yamldoc.Decode(r.Root, &b.doc, r, nil)
+	CheckEdition(r, b.doc.Edition)
 	b.doc.Include = nil
 	b.mergeRegionKeys()
 	b.readFiles(read)
 	if r.Failed() {
-		return b, nil
+		return nil
 	}
 	if err := b.canonicalize(); err != nil {
-		return nil, fmt.Errorf("writing service document: %w", err)
+		return fmt.Errorf("writing service document: %w", err)
+	}
+	return nil
+}
+
+func (b *Bundle) checkSize() {
+	if b.Document == nil {
+		return
 	}
 	if size := b.Size(); size > MaxBundle {
-		r.Fail(nil, "the document and its files total %d bytes; the limit is %d", size, MaxBundle)
+		b.r.Fail(nil, "the document and its files total %d bytes; the limit is %d", size, MaxBundle)
 	}
 	if problem := yamldoc.Oversize(b.Document); problem != "" {
-		r.Fail(nil, "after conversion to JSON, %s", problem)
+		b.r.Fail(nil, "after conversion to JSON, %s", problem)
 	}
-	return b, nil
 }
 
 // Err returns the errors that were found while loading, as Problems, or nil. Compile may find more.
@@ -139,16 +169,16 @@ func (b *Bundle) Err() error {
 	return slices.DeleteFunc(b.r.Sorted(), func(p yamldoc.Problem) bool { return p.Warning })
 }
 
-// hash returns the SHA-256 of the document and its files. Each part is prefixed with
+// hashOf returns the SHA-256 of a document and its files. Each part is prefixed with
 // its length, so that different bundles cannot produce the same input.
-func (b *Bundle) hash() string {
+func hashOf(document []byte, files []File) string {
 	h := sha256.New()
 	add := func(part []byte) {
 		h.Write(binary.BigEndian.AppendUint64(nil, uint64(len(part))))
 		h.Write(part)
 	}
-	add(b.Document)
-	for _, f := range b.Files {
+	add(document)
+	for _, f := range files {
 		add([]byte(f.Name))
 		add(f.Data)
 	}
@@ -185,8 +215,7 @@ func (b *Bundle) File(name string) *File {
 }
 
 // WriteTo writes the document as service.json, together with its files, into dir, which
-// it creates if necessary. Loading that service.json yields a Bundle with the same
-// hash.
+// it creates if necessary. Loading that service.json yields the same Document and Files.
 func (b *Bundle) WriteTo(dir string) error {
 	if err := b.writeTo(dir); err != nil {
 		return fmt.Errorf("writing bundle: %w", err)

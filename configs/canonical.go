@@ -3,8 +3,10 @@ package configs
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"math"
 	"regexp"
 	"slices"
@@ -15,12 +17,10 @@ import (
 )
 
 // A node verifies a plan by decoding its document, encoding it again and comparing the
-// hashes. The canonical form must therefore be a fixed point of those two steps, also
-// when an earlier release performs them.
+// hashes. The canonical form must therefore be a fixed point of those two steps.
 
-// canonicalize sets the bundle's Document and its hashes.
+// canonicalize sets the bundle's Document and its hash.
 func (b *Bundle) canonicalize() error {
-	b.dropRedundantSingleActive()
 	rest := new(b.doc)
 	b.r.RemoveReusedParts(rest)
 	former, err := encodeJSON(rest)
@@ -36,14 +36,12 @@ func (b *Bundle) canonicalize() error {
 	}
 	sections := b.r.WithReusedParts(&b.doc, former)
 	b.Document = yamldoc.JoinSections(sections)
-	b.Hash = b.hash()
-	b.FormerHash = b.Hash
 	if bytes.Equal(data, former) {
 		b.parts = b.r.ShareParts(&b.doc, sections)
-		return nil
+	} else {
+		b.formerDocument, b.Document = b.Document, yamldoc.JoinSections(b.r.WithReusedParts(&b.doc, data))
 	}
-	b.Document = yamldoc.JoinSections(b.r.WithReusedParts(&b.doc, data))
-	b.Hash = b.hash()
+	b.Hash = hashOf(b.Document, b.Files)
 	return nil
 }
 
@@ -74,7 +72,7 @@ func encodeJSON(value any) ([]byte, error) {
 
 // keepZeroSensitivity replaces an explicit latencySensitivity of 0, which the encoding
 // would omit, with a nanosecond. A new key whose default is not zero must be a pointer
-// instead. This one cannot, because released nodes would compute another hash for "0s".
+// instead. This one cannot, because that would change the hash of stored plans.
 func (b *Bundle) keepZeroSensitivity() (changed bool) {
 	for i := range b.doc.Backends {
 		pool := b.doc.Backends[i].Pool
@@ -86,23 +84,6 @@ func (b *Bundle) keepZeroSensitivity() (changed bool) {
 		}
 	}
 	return changed
-}
-
-// dropRedundantSingleActive omits singleActive: false from a document that earlier releases can read, as they do.
-// Other documents keep it, because it overrides profileDefaults.
-func (b *Bundle) dropRedundantSingleActive() {
-	for i := range b.doc.Profiles {
-		d := &b.doc.Profiles[i]
-		if yamldoc.Or(d.SingleActive, true) {
-			continue
-		}
-		if tree, _ := b.r.Root.Find(yamldoc.Top("profiles").Item(i)); tree.Part != nil {
-			tree.Part.Contextual = true
-		}
-		if b.doc.Edition == 0 && b.doc.ProfileDefaults == (ProfileDefaultsDocument{}) {
-			d.SingleActive = nil
-		}
-	}
 }
 
 // appendForYAML appends a document, and escapes the characters that JSON allows in a string, but that
@@ -168,6 +149,20 @@ type storedBundle struct {
 	Document json.RawMessage   `json:"document"`
 	Files    map[string][]byte `json:"files,omitempty"`
 	Hash     string            `json:"hash"`
+	Migrated bool              `json:"migrated,omitempty"` // see Bundle.Succeed
+}
+
+// verify checks the hash of a plan whose content is not in today's canonical form.
+func (s *storedBundle) verify() error {
+	var files []File
+	for _, name := range slices.Sorted(maps.Keys(s.Files)) {
+		files = append(files, File{Name: name, Data: s.Files[name]})
+	}
+	s.Document = asHashed(s.Document)
+	if hash := hashOf(s.Document, files); hash != s.Hash {
+		return fmt.Errorf("the content has hash %q, but the stored hash is %q", hash, s.Hash)
+	}
+	return nil
 }
 
 // Encode serializes the bundle for DecodeBundle. It fails if the document has errors.
@@ -175,12 +170,13 @@ func (b *Bundle) Encode() ([]byte, error) {
 	if b.Document == nil {
 		return nil, fmt.Errorf("encoding bundle: %w", errInvalidDocument)
 	}
-	stored := storedBundle{Format: bundleFormat, Hash: b.Hash}
+	stored := storedBundle{Format: bundleFormat, Hash: b.Hash, Migrated: b.migrated.Load(), Files: map[string][]byte{}}
 	for _, f := range b.Files {
-		if stored.Files == nil {
-			stored.Files = map[string][]byte{}
-		}
 		stored.Files[f.Name] = f.Data
+	}
+	document := b.Document
+	if b.stored != nil {
+		document, stored.Files = b.stored.Document, b.stored.Files
 	}
 	data, err := json.Marshal(stored)
 	if err != nil {
@@ -188,8 +184,8 @@ func (b *Bundle) Encode() ([]byte, error) {
 	}
 	// The encoder would spend most of its time on validating the document.
 	before, after, _ := bytes.Cut(data, []byte("null"))
-	out := append(make([]byte, 0, len(data)+len(b.Document)), before...)
-	return append(appendForYAML(out, b.Document), after...), nil
+	out := append(make([]byte, 0, len(data)+len(document)), before...)
+	return append(appendForYAML(out, document), after...), nil
 }
 
 // decodeStored does not validate the document.
@@ -203,9 +199,8 @@ func decodeStored(data []byte) (stored storedBundle, err error) {
 	return stored, err
 }
 
-// DecodeBundle parses the output of Encode and verifies its hash. Problems in the
-// document are reported with the file name name and with line numbers of the indented
-// JSON.
+// DecodeBundle parses the output of Encode, verifies its hash, and migrates a plan of an earlier release.
+// Problems in the document are reported with the file name name and with line numbers of the indented JSON.
 func DecodeBundle(name string, data []byte) (*Bundle, error) { return DecodeSuccessor(nil, name, data) }
 
 // DecodeSuccessor is like DecodeBundle, and reuses the unchanged parts of prev, which may be nil.
@@ -220,27 +215,40 @@ func DecodeSuccessor(prev *Bundle, name string, data []byte) (*Bundle, error) {
 	if stored.Format != bundleFormat {
 		return nil, fmt.Errorf("decoding bundle: unsupported format %d; this version reads format %d", stored.Format, bundleFormat)
 	}
-	b, err := prev.Successor(name, stored.Document, func(file string) ([]byte, error) {
-		if content, ok := stored.Files[file]; ok {
-			return content, nil
-		}
-		return nil, fs.ErrNotExist
-	})
+	b, err := stored.open(prev, name)
 	if err != nil {
 		return nil, fmt.Errorf("decoding bundle: %w", err)
 	}
+	return b, nil
+}
+
+// open converts s to a Bundle. A migration may take that past the limits on size.
+func (s *storedBundle) open(prev *Bundle, name string) (*Bundle, error) {
+	if problem := yamldoc.Oversize(s.Document); problem != "" {
+		return nil, errors.New(problem)
+	}
+	read := func(file string) ([]byte, error) {
+		if content, ok := s.Files[file]; ok {
+			return content, nil
+		}
+		return nil, fs.ErrNotExist
+	}
+	document, addedKeys, err := migrate(name, s.Document, read)
+	if err != nil {
+		return nil, err
+	}
+	b, err := prev.successor(name, document, read)
+	if err != nil {
+		return nil, err
+	}
 	if b.Document == nil {
-		return nil, fmt.Errorf("decoding bundle: %w", b.r.Sorted())
+		return nil, b.r.Sorted()
 	}
 	b.AllowPolicyMemory(math.MaxInt64) // a primary has accepted it, possibly before there was a limit
-	if b.Hash != stored.Hash {
-		// Earlier releases stored some documents in a form that is not canonical. Such a plan
-		// keeps its text, because the cluster knows it by that hash.
-		b.Document = asHashed(stored.Document)
-		b.Hash = b.hash()
+	b.migrated.Store(addedKeys || s.Migrated)
+	if b.Hash == s.Hash {
+		return b, nil
 	}
-	if b.Hash != stored.Hash {
-		return nil, fmt.Errorf("decoding bundle: the content has hash %q, but the stored hash is %q", b.Hash, stored.Hash)
-	}
-	return b, nil
+	b.stored, b.Hash = s, s.Hash // the cluster knows the plan by that hash
+	return b, s.verify()
 }

@@ -21,11 +21,10 @@ import (
 // compiler holds what all parts of a compilation share. Each part converts some sections of the document, and
 // reports inconsistencies between their values. The decoder has already checked each value individually.
 type compiler struct {
-	doc      *ServiceDocument
-	bundle   *Bundle
-	r        *yamldoc.Report
-	options  Options
-	defaults *defaults
+	doc     *ServiceDocument
+	bundle  *Bundle
+	r       *yamldoc.Report
+	options Options
 
 	out      *Service
 	zone     dnswire.Name // empty if the document's zone is invalid
@@ -36,15 +35,13 @@ type compiler struct {
 // returns all errors and warnings as Problems. Otherwise the warnings are in
 // Service.Warnings. Compile may be called repeatedly on one Bundle, but not
 // concurrently.
-func (b *Bundle) Compile(o Options) (*Service, error) { return b.compile(o, defaultsOf(b.doc.Edition)) }
-
-func (b *Bundle) compile(o Options, d *defaults) (*Service, error) {
-	c := &compiler{doc: &b.doc, bundle: b, r: b.r.Clone(), options: o, defaults: d, patterns: map[string]*regexp.Regexp{}}
+func (b *Bundle) Compile(o Options) (*Service, error) {
+	c := &compiler{doc: &b.doc, bundle: b, r: b.r.Clone(), options: o, patterns: map[string]*regexp.Regexp{}}
 	c.out = &Service{
 		Name: lower(b.doc.Name), Hash: b.Hash, Plan: &routing.Plan{}, Names: routing.LocationNames{},
-		Transparent: d.transparent, HostHeader: d.hostHeader, Protective: d.protective,
-		ProbeStandby: d.probeStandby, SecondAttempt: d.secondAttempt,
-		MaxTeamTTL:       uint32(cmp.Or(b.doc.Safety.MaxTeamTTL, d.maxTeamTTL)),
+		HostHeader:       hostHeader(b.doc.DefaultBackend.HostHeader),
+		SecondAttempt:    yamldoc.Or(b.doc.DefaultBackend.SecondAttempt, true),
+		MaxTeamTTL:       uint32(cmp.Or(b.doc.Safety.MaxTeamTTL, defaultMaxTeamTTL)),
 		Latency:          b.File(b.doc.Geo.Latency),
 		BackendSecrets:   map[string][]string{},
 		SecretPlaces:     map[string][]string{},
@@ -111,10 +108,6 @@ func (c *compiler) compileParts() {
 	monitors.activationRules()
 	monitors.compile()
 	hosts.hostHeaders()
-	if c.defaults.upgradeNotes {
-		profiles.warnOfFormerlyIgnoredChecks()
-		locations.noteMissingALPN()
-	}
 	hosts.certificates()
 	(&notificationCompiler{c, secrets, locations}).compile()
 	(&accessCompiler{c, secrets}).compile()

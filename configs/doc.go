@@ -21,9 +21,9 @@
 //
 // # Defaults
 //
-// A value comes from the object itself, or else from profileDefaults, or else from the table of the
-// file's edition (edition.go). Defaults are resolved while compiling, so they are not part of a plan's
-// hash, and no package outside this folder knows a file's edition.
+// A value comes from the object itself, or else from profileDefaults, or else from the built-in default.
+// Defaults are resolved while compiling, so they are not part of a plan's hash. Changing one therefore needs a
+// migration of stored plans, like that in migrate.go.
 //
 // # Successive plans
 //

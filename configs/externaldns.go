@@ -35,7 +35,9 @@ func (b *Bundle) KeepExternalDNS(active *Bundle) (*Bundle, error) {
 	at := r.Place(yamldoc.Top("profiles"))
 	r.Root.Set("profiles", &yamldoc.Value{Shape: yamldoc.List, Pos: at, Items: b.mergeProfiles(r.Root, active)})
 	read := func(name string) ([]byte, error) { return cmp.Or(b.File(name), active.File(name)).Data, nil }
-	return (&Bundle{r: r}).load(read)
+	next := &Bundle{r: r, unmarked: b.unmarked}
+	next.migrated.Store(b.migrated.Load())
+	return next.load(read)
 }
 
 // HashWithoutExternalDNS returns the Hash that b would have without the profiles and endpoints of ExternalDNS.

@@ -39,7 +39,7 @@ const (
 func (c *compiler) learning() {
 	d := &c.doc.Geo
 	c.out.Learning = Learning{
-		Mode:        cmp.Or(LearnMode(d.Learn), c.defaults.learn),
+		Mode:        cmp.Or(LearnMode(d.Learn), LearnApply),
 		Exploration: yamldoc.Or(d.ExplorationPercent, defaultExplorationPercent) / 100,
 		Interval:    c.r.DurationOr(d.LearnInterval, defaultLearnInterval, time.Second, time.Hour, yamldoc.Top("geo").Key("learnInterval")),
 		Beacon:      d.Beacon,

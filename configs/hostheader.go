@@ -15,14 +15,14 @@ import (
 const maxProbeNames = 5
 
 // hostHeader converts the key of that name.
-func (c *compiler) hostHeader(value string) backend.HostHeader {
+func hostHeader(value string) backend.HostHeader {
 	switch value {
 	case "client":
 		return backend.HostOfClient
 	case "backend":
 		return backend.HostOfURL
 	}
-	return c.defaults.hostHeader
+	return backend.HostByScheme
 }
 
 // LeadsToGateways reports whether a host name belongs to a profile that can answer with gateways.

@@ -60,14 +60,10 @@ func importProblems(err error) []importing.Problem {
 	return out
 }
 
-// StateSourceDefaults makes an imported document independent of the defaults where it is going. Importers rely on
-// those of edition 1, which are Azure's. into is the document that the import will be merged into. If it is nil,
-// the import becomes a document of the latest edition. The resulting r.Document is YAML.
-// If that has both gateways and profiles, it gets geo.learn: observe, so learned latency does not change its routing.
+// StateSourceDefaults writes out the defaults that importers rely on, which are Azure's. into is the document that
+// the import will be merged into, or nil if it becomes a new one. The resulting r.Document is YAML.
+// A new document with both gateways and profiles gets geo.learn: observe, so learned latency does not change its routing.
 func StateSourceDefaults(r *importing.Result, into *Bundle) error {
-	if into != nil && len(into.Inherited()) == 0 {
-		return nil
-	}
 	b, err := ImportedBundle(r.Document, r.Files)
 	if err != nil {
 		return err
@@ -76,15 +72,11 @@ func StateSourceDefaults(r *importing.Result, into *Bundle) error {
 	if err := yaml.Unmarshal(r.Document, &file); err != nil {
 		return fmt.Errorf("reading the imported document: %w", err)
 	}
-	s, root := sourceDefaults{defaults: defaultsOf(1), doc: &b.doc}, file.Content[0]
+	s, root := sourceDefaults{doc: &b.doc}, file.Content[0]
 	if into != nil {
 		s.shared = into.doc.ProfileDefaults
-	} else {
-		head := keyAndValue("edition", LatestEdition)
-		if b.doc.usesGateways() && len(b.doc.Profiles) > 0 { // only gateways measure clients
-			head = append(head, keyAndValue("geo", map[string]any{"learn": s.learn})...)
-		}
-		root.Content = append(head, root.Content...)
+	} else if b.doc.usesGateways() && len(b.doc.Profiles) > 0 { // only gateways measure clients
+		root.Content = append(keyAndValue("geo", map[string]any{"learn": LearnObserve}), root.Content...)
 	}
 	for i := range b.doc.Profiles {
 		s.addToProfile(&b.doc.Profiles[i], findKey(root, "profiles").Content[i])
@@ -98,32 +90,18 @@ func StateSourceDefaults(r *importing.Result, into *Bundle) error {
 		addKey(findKey(root, "apis").Content[i], "hostHeader", "backend")
 		addKey(findKey(root, "apis").Content[i], "secondAttempt", false)
 	}
-	stated, err := yaml.Marshal(root)
-	if err == nil && (into != nil || fits(stated, r.Files)) {
-		r.Document = stated
-	}
+	r.Document, err = yaml.Marshal(root)
 	return err
-}
-
-// fits reports whether an import is still within the size limits. Otherwise it stays in edition 1.
-func fits(document []byte, files []importing.File) bool {
-	text, err := yamldoc.FormatYAML(document, "")
-	if err != nil {
-		return false
-	}
-	b, err := ImportedBundle(text, files)
-	return err == nil && b.Err() == nil
 }
 
 // sourceDefaults adds default values to the YAML tree of an imported document.
 type sourceDefaults struct {
-	*defaults
 	doc    *ServiceDocument
 	shared ProfileDefaultsDocument // of the destination
 }
 
 func (s sourceDefaults) addToProfile(d *ProfileDocument, profile *yaml.Node) {
-	addKeys(profile, keysOf(s.direct))
+	addKeys(profile, map[string]any{"ttl": 30, "steering": "observe"})
 	if s.shared.SingleActive && d.TrafficRoutingMethod == "Priority" {
 		addKey(profile, "singleActive", false)
 	}
@@ -146,8 +124,12 @@ func (s sourceDefaults) addToProfile(d *ProfileDocument, profile *yaml.Node) {
 
 // addToCheck completes m, which is the monitorConfig of owner.
 func (s sourceDefaults) addToCheck(m MonitorDocument, kind checkKind, ofTarget bool, owner *yaml.Node) {
-	inherited := keysOf(s.shared.MonitorConfig.monitor().withTiming(defaultsOf(LatestEdition).checks[kind]))
-	keys := keysOf(s.complete(m, kind).timing())
+	inherited := keysOf(s.shared.MonitorConfig.monitor().withTiming(builtInTiming(kind)))
+	source := azureTiming()
+	if kind == serverCheck {
+		source = timing(5, 3, 2, 0)
+	}
+	keys := keysOf(completeTiming(m, kind, source).timing())
 	maps.DeleteFunc(keys, func(key string, _ any) bool { return inherited[key] == nil })
 	if ofTarget && m.Path == "" && protocolOf(&m).IsHTTP() {
 		keys["path"] = "/"

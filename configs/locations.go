@@ -388,7 +388,7 @@ func (c *locationCompiler) safety() {
 func (c *locationCompiler) findUnnamedLocations() {
 	mode := c.doc.GeneratedNames
 	if mode == "" && len(c.doc.Profiles) > 0 { // without profiles, the generated names are the service
-		mode = c.defaults.generatedNames
+		mode = "used"
 	}
 	if mode != "used" || c.needsAllGateways() {
 		return
@@ -427,6 +427,11 @@ func (c *locationCompiler) disableIdleLocations() int {
 		}
 	}
 	return len(idle)
+}
+
+// listsOwnServers reports whether a location has gateways that are not load balancers for Meridian's.
+func (d *LocationDocument) listsOwnServers() bool {
+	return slices.ContainsFunc(d.Gateways, func(g GatewayDocument) bool { return !g.LoadBalancer })
 }
 
 // usesGateways reports whether the document has anything that Meridian's gateways serve.

@@ -68,11 +68,13 @@ func (c *checkCompiler) checkMonitorConfig(m *MonitorDocument, gateway, ofGatewa
 	}
 }
 
-// checkProbeTiming checks that the times of a check fit into its interval. A shorter default than that of
-// edition 1 makes no check invalid, because checkOf extends it.
+// maxImpliedInterval is how far, in seconds, the times of a check may extend an interval that it does not set.
+const maxImpliedInterval = 30
+
+// checkProbeTiming checks that the times of a check fit into its interval.
 func (c *checkCompiler) checkProbeTiming(m *MonitorDocument, kind checkKind, p *yamldoc.Path) {
 	complete := c.inheritTiming(m, kind)
-	interval := cmp.Or(m.IntervalInSeconds, max(complete.IntervalInSeconds, defaultsOf(1).checks[kind].IntervalInSeconds))
+	interval := cmp.Or(m.IntervalInSeconds, max(complete.IntervalInSeconds, maxImpliedInterval))
 	if m.TimeoutInSeconds > interval {
 		c.r.Fail(p.Key("timeoutInSeconds"), "%d is longer than the probe interval of %d seconds; must be between 1 and %d",
 			m.TimeoutInSeconds, interval, interval)

@@ -170,6 +170,12 @@ func (d *ProfileDocument) monitorOf(e *EndpointDocument) MonitorDocument {
 // withoutRequest returns only the keys that say when to probe and how to count the results.
 func (m MonitorDocument) withoutRequest() MonitorDocument { return m.timing().monitor() }
 
+// hasRequest reports whether a check sets more than its timing.
+func (m MonitorDocument) hasRequest() bool {
+	set := MonitorDocument{}.with(m)
+	return !reflect.DeepEqual(set, set.withoutRequest())
+}
+
 // with returns m with the keys that own sets. Inherited times are limited to own's interval.
 func (m MonitorDocument) with(own MonitorDocument) MonitorDocument {
 	own = own.withTiming(m.timing())
@@ -332,7 +338,7 @@ func (c *monitorCompiler) appendOwnChecks(out []Monitor, e *probedEndpoint, addr
 func (c *monitorCompiler) locationCheck(e *probedEndpoint) (doc MonitorDocument, host string, kind checkKind) {
 	shared, own := c.profiles.gatewayMonitorConfig(), MonitorDocument{}.with(e.doc)
 	shared.Initial = "serve" // the status of the gateway applies until this check has one
-	if reflect.DeepEqual(own, own.withoutRequest()) {
+	if !own.hasRequest() {
 		return shared.with(own), c.out.HostOf(c.gatewayName()), gatewayCheck
 	}
 	doc = shared.withoutRequest()

@@ -55,7 +55,7 @@ func (c *notificationCompiler) compile() {
 	for i := range c.doc.Notifications {
 		d, p := &c.doc.Notifications[i], yamldoc.Top("notifications").Item(i)
 		out := Notification{Name: lower(d.Name), Type: d.Type, Events: d.Events}
-		out.ByCause = cmp.Or(d.GroupBy, c.defaults.groupBy) == "cause"
+		out.ByCause = cmp.Or(d.GroupBy, "cause") == "cause"
 		c.uniqueLabel(out.Name, taken, i, p.Key("name"))
 		if d.Locations != nil {
 			out.Locations = slices.Sorted(maps.Keys(c.locations.allDeclared(d.Locations, p.Key("locations"))))

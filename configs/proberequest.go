@@ -109,7 +109,7 @@ func mergeHeaders(profile, endpoint []HeaderDocument) (host string, out []health
 func (c *checkCompiler) addressCheck(doc MonitorDocument, g *Gateway, host string, kind checkKind) healthprobe.Check {
 	path := statusPath
 	if !g.Registered && !g.Balancer { // one of the user's own servers
-		kind, path = serverCheck, c.defaults.serverPath
+		kind, path = serverCheck, ""
 	}
 	if doc.Protocol == "" {
 		doc.Protocol = "HTTP"
@@ -157,7 +157,7 @@ func (c *checkCompiler) checkOf(m *MonitorDocument, endpoint []HeaderDocument) h
 	}
 	m.setRequest(&out, endpoint)
 	if out.Protocol.IsHTTP() && m.Path == "" && len(out.Ranges) == 0 {
-		for _, r := range c.defaults.rootStatuses {
+		for _, r := range RootStatuses() {
 			out.Ranges = append(out.Ranges, healthprobe.StatusRange(r))
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"meridian/routing"
 )
 
-// A key of a profile gets its value from the profile, or else from profileDefaults, or else from the edition.
+// A key of a profile gets its value from the profile, or else from profileDefaults, or else from defaults.go.
 
 func (c *profileCompiler) checkProfileDefaults() {
 	d, p := &c.doc.ProfileDefaults, yamldoc.Top("profileDefaults")
@@ -21,33 +21,31 @@ func (c *profileCompiler) checkProfileDefaults() {
 // isProxied reports whether all of a profile's endpoints are locations that list none of the user's own servers.
 // It depends on no other profile or API, so that one team's change cannot affect the defaults of another.
 func (c *locationCompiler) isProxied(p *routing.Profile) bool {
-	isServer := func(g GatewayDocument) bool { return !g.LoadBalancer }
 	return !slices.ContainsFunc(p.Endpoints, func(e routing.Endpoint) bool {
 		at, known := c.places[e.Target.Location] // the document's locations are the first places
 		isLocation := known && e.Target.Kind == routing.TargetLocation && at < len(c.doc.Locations)
-		return !isLocation || slices.ContainsFunc(c.doc.Locations[at].Gateways, isServer)
+		return !isLocation || c.doc.Locations[at].listsOwnServers()
 	})
 }
 
 // inherit sets the TTL, the steering mode and the clientCacheTime of a profile.
 func (c *profileCompiler) inherit(out *routing.Profile, d *ProfileDocument) {
-	shared, edition := &c.doc.ProfileDefaults, c.defaults.profile(c.locations.isProxied(out))
+	shared, builtIn := &c.doc.ProfileDefaults, builtInProfile(c.locations.isProxied(out))
 	modes := map[string]routing.SteeringMode{"off": routing.SteeringOff, "apply": routing.SteeringApply}
-	out.TTL = uint32(*cmp.Or(d.TTL, shared.TTL, edition.TTL))
-	out.Steering = modes[cmp.Or(d.Steering, shared.Steering, edition.Steering)]
-	if given := cmp.Or(d.ClientCacheTime, shared.ClientCacheTime, edition.ClientCacheTime); given != 0 {
+	out.TTL = uint32(*cmp.Or(d.TTL, shared.TTL, builtIn.TTL))
+	out.Steering = modes[cmp.Or(d.Steering, shared.Steering, builtIn.Steering)]
+	if given := cmp.Or(d.ClientCacheTime, shared.ClientCacheTime, builtIn.ClientCacheTime); given != 0 {
 		c.out.ClientCacheTimes[out.Name] = time.Duration(given)
 	}
 }
 
 // inheritTiming returns a check with all of its timing keys set.
 func (c *checkCompiler) inheritTiming(m *MonitorDocument, kind checkKind) *MonitorDocument {
-	return c.defaults.complete(m.withTiming(c.doc.ProfileDefaults.MonitorConfig), kind)
+	return completeTiming(m.withTiming(c.doc.ProfileDefaults.MonitorConfig), kind, builtInTiming(kind))
 }
 
-// complete fills in the timing keys that a check does not set.
-func (d *defaults) complete(m MonitorDocument, kind checkKind) *MonitorDocument {
-	t := d.checks[kind]
+// completeTiming fills in the timing keys that a check does not set, from t if that has them.
+func completeTiming(m MonitorDocument, kind checkKind, t ProbeTimingDocument) *MonitorDocument {
 	if kind == targetCheck && m.IntervalInSeconds > 0 { // as in Azure
 		t.TimeoutInSeconds = max(1, min(t.TimeoutInSeconds, m.IntervalInSeconds-1))
 	}
@@ -96,57 +94,18 @@ func (s *Service) FollowTime(id routing.ProfileID) time.Duration {
 	return max(time.Duration(p.TTL)*time.Second, s.ClientCacheTimes[p.Name])
 }
 
-// Programs that add profiles to a document use this file to leave out the keys that a profile inherits.
-
-// Inherited returns the keys for which the document has chosen defaults, through profileDefaults or by naming
-// an edition after the first. The values are those of a profile with targets.
+// Inherited returns the keys that a profile with targets gets from profileDefaults and the built-in defaults.
 func (b *Bundle) Inherited() map[string]any {
-	d := b.doc.ProfileDefaults
-	if b.doc.Edition > 1 {
-		e := defaultsOf(b.doc.Edition)
-		d.TTL, d.Steering = cmp.Or(d.TTL, e.direct.TTL), cmp.Or(d.Steering, e.direct.Steering)
-		d.ClientCacheTime = cmp.Or(d.ClientCacheTime, yamldoc.Duration(time.Duration(max(1, *d.TTL))*time.Second))
-		d.MonitorConfig = d.MonitorConfig.monitor().withTiming(e.checks[targetCheck]).timing()
-	}
+	d, builtIn := b.doc.ProfileDefaults, builtInProfile(false)
+	d.TTL, d.Steering = cmp.Or(d.TTL, builtIn.TTL), cmp.Or(d.Steering, builtIn.Steering)
+	d.ClientCacheTime = cmp.Or(d.ClientCacheTime, yamldoc.Duration(time.Duration(max(1, *d.TTL))*time.Second))
+	d.MonitorConfig = d.MonitorConfig.monitor().withTiming(builtInTiming(targetCheck)).timing()
 	return keysOf(d)
 }
-
-// Recommended returns the keys that a new profile must set to get the defaults of the latest edition. inherited
-// comes from Bundle.Inherited, and proxied is set if the profile's clients reach Meridian's gateways.
-func Recommended(proxied bool, inherited map[string]any) map[string]any {
-	latest := defaultsOf(LatestEdition)
-	d := latest.profile(proxied)
-	if d.MonitorConfig = latest.checks[targetCheck]; proxied {
-		d.MonitorConfig = latest.checks[gatewayCheck]
-	}
-	check, _ := inherited["monitorConfig"].(map[string]any)
-	if check["intervalInSeconds"] != nil || check["timeoutInSeconds"] != nil { // these two must fit together
-		d.MonitorConfig.IntervalInSeconds, d.MonitorConfig.TimeoutInSeconds = 0, 0
-	}
-	out := withoutKeys(keysOf(d), inherited)
-	out["monitorConfig"] = withoutKeys(keysOf(d.MonitorConfig), check)
-	return out
-}
-
-// DefaultTTL returns the TTL of a profile in the latest edition, in seconds.
-func DefaultTTL(proxied bool) int { return *defaultsOf(LatestEdition).profile(proxied).TTL }
-
-// DefaultMaxTeamTTL returns safety.maxTeamTTL in the latest edition.
-func DefaultMaxTeamTTL() int { return defaultsOf(LatestEdition).maxTeamTTL }
-
-// RootStatuses returns the statuses that a check without a path accepts from /, or nil if that is only 200.
-func (b *Bundle) RootStatuses() []StatusRangeDocument { return defaultsOf(b.doc.Edition).rootStatuses }
 
 // keysOf returns the keys that a part of a document sets.
 func keysOf(document any) (out map[string]any) {
 	data, _ := encodeJSON(document) // documents contain only plain values
 	_ = json.Unmarshal(data, &out)
 	return out
-}
-
-func withoutKeys(m, unwanted map[string]any) map[string]any {
-	for key := range unwanted {
-		delete(m, key)
-	}
-	return m
 }

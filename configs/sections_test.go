@@ -29,7 +29,7 @@ func FuzzSuccessor(f *testing.F) {
 			if !valid {
 				continue
 			}
-			if !bytes.Equal(got.Document, want.Document) || got.FormerHash != want.FormerHash {
+			if !bytes.Equal(got.Document, want.Document) {
 				t.Fatalf("got %s, want %s", got.Document, want.Document)
 			}
 			encoded, _ := encodeJSON(&got.doc)

@@ -112,18 +112,10 @@ type Service struct {
 	LimitsRate   bool                 // some policy has a rate limit, so the gateways of a location must exchange counters
 	UsesQuotas   bool                 // some policy has a quota, so all gateways must exchange counters
 	PolicyMemory int64                // estimated bytes of the compiled policies; see MaxPolicyMemory
-	MaxTeamTTL   uint32               // safety.maxTeamTTL; 0 if there is no limit
+	MaxTeamTTL   uint32               // safety.maxTeamTTL
 	RetryBudget  int                  // backend.Config.RetryBudget
 	Secrets      []string             // sorted, distinct names of the secrets that the document refers to
 
-	// Transparent is set if the gateways add neither Via nor a traceparent, and forward encoded characters in
-	// paths where those cannot affect routing.
-	Transparent bool
-	// Protective turns on the safeguards that refuse something which edition 1 allows, such as disabling
-	// the last working application, or one service using up a gateway's connections.
-	Protective bool
-	// ProbeStandby lets a node leave healthy targets and unused backends to the probes of other nodes.
-	ProbeStandby  bool
 	HostHeader    backend.HostHeader // for gateway.backend in the node file
 	SecondAttempt bool               // likewise
 

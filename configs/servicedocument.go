@@ -5,9 +5,8 @@ import "meridian/configs/yamldoc"
 // ServiceDocument is a service document, which describes the whole service and is the
 // same on every node.
 type ServiceDocument struct {
-	// Edition of the defaults. Use 2 in new files. The defaults in this reference are those of
-	// edition 2. Default: 1.
-	Edition int `json:"edition,omitempty" rule:"min=1,max=2"`
+	// Has no effect, and can be deleted. Only 2 is accepted.
+	Edition int `json:"edition,omitempty" rule:"hidden"`
 	// Name of the service. It must be a DNS label. The gateway profile, which sends clients
 	// to the gateways, has the same name.
 	Name string `json:"name" rule:"required,length=63"`
@@ -54,7 +53,7 @@ type ServiceDocument struct {
 	// Nodes that are trusted by nodes with cluster.trust: pinned.
 	NodeKeys []NodeKeyDocument `json:"nodeKeys,omitempty" rule:"items=1000"`
 	// Values for the keys that a profile does not set, however the profile was created. They take
-	// precedence over the defaults of the edition.
+	// precedence over the built-in defaults.
 	ProfileDefaults ProfileDefaultsDocument `json:"profileDefaults,omitzero"`
 	// Traffic profiles. Each one defines a DNS name in the zone and the routing method that
 	// chooses its answer.
@@ -69,6 +68,8 @@ type ServiceDocument struct {
 	Policies *PoliciesDocument `json:"policies,omitempty"`
 	// HTTP APIs that the gateways serve. Requests are matched to an API by host and path.
 	APIs []APIDocument `json:"apis,omitempty" rule:"items=1000"`
+	// Settings for the requests that match no API, which go to gateway.backend in the node file.
+	DefaultBackend DefaultBackendDocument `json:"defaultBackend,omitzero"`
 	// Groups of APIs that consumers can subscribe to.
 	Products []ProductDocument `json:"products,omitempty" rule:"items=1000"`
 	// Ports on which the gateways proxy TCP connections or UDP datagrams.

@@ -70,13 +70,7 @@ func (c *monitorCompiler) manualFailback(p *routing.Profile, o origin) bool {
 		}
 		modes[cmp.Or(m.Failback, c.doc.ProfileDefaults.MonitorConfig.Failback)] = true
 	}
-	manual := modes["manual"] || !modes["auto"] && c.defaults.manualFailback
-	if !manual && !modes["auto"] && !c.r.HasErrorWithin(o.at) {
-		c.r.Warn(o.at.Key("monitorConfig").Key("failback"), "is not set, so a failed location becomes active again when "+
-			"it recovers, even if its data is stale. To prevent that, move to edition 2 or set it to manual. "+
-			"To keep automatic failback, set it to auto")
-	}
-	return manual
+	return modes["manual"] || !modes["auto"]
 }
 
 func lacksLocation(e routing.Endpoint) bool { return e.Home() == "" }

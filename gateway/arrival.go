@@ -59,33 +59,24 @@ func (x *exchange) identify() bool {
 	return false
 }
 
-// assignIDs gives the request a trace ID and a request ID. It keeps those that the
-// request already has if they are valid. A transparent gateway starts no trace.
-// If the gateway starts a trace, the trace ID also serves as the request ID of a request that has none.
+// assignIDs reads the trace ID of a request, and gives it a request ID unless it has a valid one.
 func (x *exchange) assignIDs() {
 	var h http.Header
 	if x.present.IDs {
 		h = x.r.Header
 	}
-	if x.transparent {
-		x.traceID = headers.TraceID(h.Get(headers.TraceParent))
-	} else if x.traceID = headers.SanitizeTrace(h); x.traceID == "" {
-		x.traceParent = headers.NewTraceParent()
-		x.traceID = x.traceParent[3:35]
-	}
+	x.traceID = headers.TraceID(h.Get(headers.TraceParent))
 	given := h[headers.RequestID]
 	valid := len(given) == 1 && headers.ValidRequestID(given[0])
-	if !valid && (len(given) == 1 || x.transparent) {
+	if !valid {
 		x.foreignID = h.Get(headers.RequestID)
 	}
 	switch {
 	case x.arrival.ID != "": // the relaying peer assigned it
 	case valid:
 		x.arrival.ID = given[0]
-	case x.traceParent != "":
-		x.arrival.ID = x.traceID
 	default:
-		x.arrival.ID = headers.NewTraceParent()[3:35]
+		x.arrival.ID = headers.NewRequestID()
 	}
 }
 

@@ -45,5 +45,5 @@ func (x *exchange) checkMisdirected() bool {
 
 // checkLoop refuses a request that is caught in a forwarding loop.
 func (x *exchange) checkLoop() bool {
-	return x.present.Via && x.g.via.IsLoop(x.r.Header) && x.refuse(ReasonLoop)
+	return x.present.Via && x.g.loops.IsLoop(x.r.Header) && x.refuse(ReasonLoop)
 }

@@ -35,7 +35,6 @@ type exchange struct {
 	present headers.Present
 	probe   bool // the request has headerProbe
 
-	transparent    bool // the result of Options.Transparent
 	holdsShare     bool // takeShare has counted the request
 	holdsProbeSlot bool
 	awaited        bool // counted in Gateway.awaited
@@ -44,7 +43,6 @@ type exchange struct {
 	arrival     Arrival
 	relayedConn relayedConn         // the client connection of a relayed request
 	proxies     *headers.ProxyChain // original request as reported by a trusted proxy; nil for other peers
-	traceParent string              // newly generated traceparent, or empty
 	traceID     string
 	foreignID   string // the X-Request-Id of the client, if it is not safe enough for Arrival.ID
 	certError   error  // why the client's certificate was refused
@@ -81,7 +79,6 @@ func (g *Gateway) newExchange(w http.ResponseWriter, r *http.Request, relayed bo
 	x := &exchange{g: g, in: r, conn: c, start: time.Now(), outcome: stats.OutcomeRefused}
 	c.BeginRequest(r)
 	x.present = headers.Scan(r.Header)
-	x.transparent = g.opts.Transparent != nil && g.opts.Transparent()
 	x.probe = x.present.Internal && r.Header[headerProbe] != nil
 	x.arrival = Arrival{Client: c.Client, Scheme: "http", Host: headers.HostOf(r.Host), Relayed: relayed}
 	if r.TLS != nil {

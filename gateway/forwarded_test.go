@@ -172,7 +172,7 @@ func TestLoop(t *testing.T) {
 		t.Errorf("got Via %q, want %d", got, headers.MaxPasses)
 	}
 	many := http.Header{"Via": {strings.Repeat("1.1 other, ", headers.MaxHops+1)}}
-	if v := headers.NewVia("a", "b"); !v.IsLoop(many) || v.IsLoop(http.Header{"Via": {"1.1 other"}}) {
+	if v := headers.NewLoopGuard("a", "b"); !v.IsLoop(many) || v.IsLoop(http.Header{"Via": {"1.1 other"}}) {
 		t.Error("the number of hops is not what decides")
 	}
 }

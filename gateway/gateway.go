@@ -38,7 +38,7 @@ type Gateway struct {
 	availability  availability
 	log           *slog.Logger
 	access        *accesslog.Log // nil if the access log is disabled
-	via           headers.Via
+	loops         headers.LoopGuard
 	buffers       bufpool.Pool[[bufferSize]byte]
 	tunnels       tunnel.Set
 	inFlight      atomic.Int64 // number of in-flight requests
@@ -68,7 +68,7 @@ func New(o Options) (*Gateway, error) {
 	g := &Gateway{
 		opts: o, certs: certs, stats: stats.New(), log: o.Logger,
 		closing: make(chan struct{}),
-		via:     headers.NewVia(o.Node, o.Location),
+		loops:   headers.NewLoopGuard(o.Node, o.Location),
 		access:  accesslog.New(o.AccessLog, o.Limits.LogRate),
 	}
 	g.peers = peerlink.New(peerlink.Options{
@@ -80,7 +80,6 @@ func New(o Options) (*Gateway, error) {
 		Random: o.Random, Streams: o.Limits.Streams,
 	})
 	g.shares = fairshare.NewLedger(o.OpenFiles, &g.conns.Open)
-	g.shares.Enforced = o.FairShares
 	ctx, cancel := context.WithCancel(context.Background())
 	g.cancel = cancel
 	if err := g.bind(ctx); err != nil {

@@ -87,7 +87,6 @@ func (x *exchange) respondGRPC(res *http.Response) {
 	}
 	h := x.w.Header()
 	headers.CopyEndToEnd(h, res.Header)
-	x.addResponseVia(h, res)
 	_, hasStatus := grpcwire.StatusOf(h)
 	if res.StatusCode != http.StatusOK || !grpcwire.HasContentType(h) || hasStatus && res.ContentLength == 0 {
 		x.sendTrailersOnly(res.StatusCode, readErrorBody(res), h.Get("Content-Type"))

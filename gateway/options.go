@@ -60,12 +60,6 @@ type Options struct {
 	Router Router
 	Peers  Peers // if nil, requests cannot be relayed
 
-	// Transparent reports whether the active plan leaves Via, the trace context and the framing of requests
-	// as they are. It is called for every request, and may be nil.
-	Transparent func() bool
-
-	FairShares func() bool // see fairshare.Ledger.Enforced
-
 	// Relayed is called with a peer's response before the client receives it. It may be nil.
 	Relayed func(*http.Request, *http.Response)
 	// HasAPI reports whether an API exists. The metrics of other APIs are deleted. It may be nil.

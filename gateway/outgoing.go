@@ -14,7 +14,6 @@ const (
 	slotForwardedHost
 	slotForwarded
 	slotRequestID
-	slotTraceParent
 	slotUserAgent
 	slotRelay
 	slotUpgrade
@@ -47,19 +46,12 @@ func (x *exchange) prepareOutgoing(scheme, host string) {
 	}
 	x.r.URL.Scheme, x.r.URL.Host = scheme, host
 	x.setForwardedHeaders(h)
-	if x.transparent {
-		keepFraming(x.r)
-		if !x.arrival.Relayed { // every loop includes a gateway that receives the request as a client's
-			x.g.via.AddCDNLoop(h)
-		}
-	} else {
-		x.g.via.Add(h, x.in.ProtoMajor, x.in.ProtoMinor)
+	keepFraming(x.r)
+	if !x.arrival.Relayed { // every loop includes a gateway that receives the request as a client's
+		x.g.loops.Mark(h)
 	}
 	if x.foreignID == "" {
 		x.setHeader(h, slotRequestID, headers.RequestID, x.arrival.ID)
-	}
-	if x.traceParent != "" {
-		x.setHeader(h, slotTraceParent, headers.TraceParent, x.traceParent)
 	}
 }
 

@@ -88,7 +88,6 @@ func (x *exchange) respond(res *http.Response) {
 	}
 	h := x.w.Header()
 	headers.CopyEndToEnd(h, res.Header)
-	x.addResponseVia(h, res)
 	announced := headers.DeclareTrailers(h, res.Trailer)
 	setContentHeaders(h, res)
 	if x.arrival.Relayed {
@@ -116,13 +115,6 @@ func (x *exchange) respond(res *http.Response) {
 		_ = x.w.FlushError() // forces chunked encoding, even for a short body
 	}
 	headers.CopyTrailer(h, res.Trailer, announced)
-}
-
-// addResponseVia adds this gateway to the Via header of a response, unless it is transparent.
-func (x *exchange) addResponseVia(h http.Header, res *http.Response) {
-	if !x.transparent {
-		x.g.via.Add(h, res.ProtoMajor, 1)
-	}
 }
 
 // interruptReason returns why copying a response failed with err, or "" if the client

@@ -58,7 +58,6 @@ func (x *exchange) upgradeResponse(res *http.Response) []byte {
 	h := x.w.Header()
 	clear(h)
 	headers.CopyEndToEnd(h, res.Header)
-	x.addResponseVia(h, res)
 	h["Connection"], h["Upgrade"] = []string{"Upgrade"}, res.Header["Upgrade"]
 	record.SpellWebSocketHeaders(h)
 	var out bytes.Buffer

@@ -28,7 +28,7 @@ type Status struct {
 
 	Services List[ServiceStatus] `json:"services,omitempty" nullable:"false" doc:"Up to 1000 profiles that clients use, with their state in each location. Those with problems come first"`
 
-	ProfileDefaults map[string]any `json:"profileDefaults,omitempty" doc:"Keys that a profile with targets inherits from the plan's profileDefaults and from edition 2"`
+	ProfileDefaults map[string]any `json:"profileDefaults,omitempty" doc:"Keys that a profile with targets inherits from the plan's profileDefaults and the built-in defaults"`
 
 	LimitedTo List[string] `json:"limitedTo,omitempty" nullable:"false" doc:"Profiles that the caller is limited to. If present, ok, problems and services cover only those"`
 

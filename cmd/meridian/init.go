@@ -9,7 +9,7 @@ import (
 )
 
 const pathUsage = "health check path, which must return status 200 " +
-	"(default: /, where a redirect, 401, 403 or 404 also passes in edition 2)"
+	"(default: /, where a redirect, 401, 403 or 404 also passes)"
 
 func newInit() *cobra.Command {
 	c := &setup.Init{}

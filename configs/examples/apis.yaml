@@ -1,7 +1,6 @@
 # yaml-language-server: $schema=../schema/service.json
 # Two regions, each with a gateway and a backend. DNS sends a client to the nearest
 # gateway, which forwards its requests to the nearest healthy backend.
-edition: 2
 name: contoso
 zone: gtm.example.com
 nameServers:

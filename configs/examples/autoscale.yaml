@@ -1,7 +1,6 @@
 # yaml-language-server: $schema=../schema/service.json
 # Scales each location independently according to its load. A unit is one gateway node.
 # The scaling section of the node files defines how units are started and stopped.
-edition: 2
 name: contoso
 zone: gtm.example.com
 nameServers:

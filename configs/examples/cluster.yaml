@@ -1,7 +1,6 @@
 # yaml-language-server: $schema=../schema/service.json
 # A cluster of three locations. The nodes register their gateways automatically.
 # Their node files are node-westus2.yaml, node-westeurope.yaml and node-tokyo.yaml.
-edition: 2
 name: contoso
 zone: gtm.example.com
 nameServers:

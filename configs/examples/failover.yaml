@@ -1,6 +1,5 @@
 # yaml-language-server: $schema=../schema/service.json
 # Failover with custom health checks and manual failback.
-edition: 2
 name: contoso
 zone: gtm.example.com
 nameServers:

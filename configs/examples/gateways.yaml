@@ -1,6 +1,5 @@
 # yaml-language-server: $schema=../schema/service.json
 # Three locations with listed gateways. contoso.gtm.example.com resolves to the nearest one.
-edition: 2
 name: contoso
 zone: gtm.example.com
 nameServers:

@@ -1,6 +1,5 @@
 # yaml-language-server: $schema=../schema/service.json
 # The Geographic method routes by the client's location. The most specific matching code wins.
-edition: 2
 name: contoso
 zone: gtm.example.com
 nameServers:

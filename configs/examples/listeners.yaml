@@ -1,7 +1,6 @@
 # yaml-language-server: $schema=../schema/service.json
 # Listeners for protocols other than HTTP: a message broker, several databases on one
 # port, and a UDP game server.
-edition: 2
 name: contoso
 zone: gtm.example.com
 nameServers:

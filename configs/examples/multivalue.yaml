@@ -1,6 +1,5 @@
 # yaml-language-server: $schema=../schema/service.json
 # The MultiValue method returns several healthy addresses in one answer.
-edition: 2
 name: contoso
 zone: gtm.example.com
 nameServers:

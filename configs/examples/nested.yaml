@@ -1,6 +1,5 @@
 # yaml-language-server: $schema=../schema/service.json
 # Nested profiles. The outer profile picks the nearest continent, and the inner ones choose by weight or priority.
-edition: 2
 name: contoso
 zone: gtm.example.com
 nameServers:

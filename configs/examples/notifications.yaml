@@ -1,7 +1,6 @@
 # yaml-language-server: $schema=../schema/service.json
 # Notification receivers. Store each secret once, on any node:
 #   meridian secret set slack-ops < url-of-the-webhook
-edition: 2
 name: contoso
 zone: gtm.example.com
 nameServers:

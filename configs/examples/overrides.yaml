@@ -1,6 +1,5 @@
 # yaml-language-server: $schema=../schema/service.json
 # Overrides the geolocation databases for some client networks, and adds measured latencies.
-edition: 2
 name: contoso
 zone: gtm.example.com
 nameServers:

@@ -1,6 +1,5 @@
 # yaml-language-server: $schema=../schema/service.json
 # The Performance method returns the available endpoint that is nearest to the client.
-edition: 2
 name: contoso
 zone: gtm.example.com
 nameServers:

@@ -1,6 +1,5 @@
 # yaml-language-server: $schema=../schema/service.json
 # The Priority method returns the available endpoint with the lowest priority number.
-edition: 2
 name: contoso
 zone: gtm.example.com
 nameServers:

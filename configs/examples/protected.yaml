@@ -1,6 +1,5 @@
 # yaml-language-server: $schema=../schema/service.json
 # Three APIs that are protected without any policy files.
-edition: 2
 name: contoso
 zone: gtm.example.com
 nameServers:

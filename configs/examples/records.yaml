@@ -1,6 +1,5 @@
 # yaml-language-server: $schema=../schema/service.json
 # Static records in the zone, and host names outside the zone that point to the gateways.
-edition: 2
 name: contoso
 zone: gtm.example.com
 nameServers:

@@ -1,6 +1,5 @@
 # yaml-language-server: $schema=../schema/service.json
 # A minimal service document: one zone, and one name with two endpoints.
-edition: 2
 name: contoso
 zone: gtm.example.com
 nameServers:

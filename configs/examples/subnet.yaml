@@ -1,6 +1,5 @@
 # yaml-language-server: $schema=../schema/service.json
 # The Subnet method routes by the client's network. An endpoint without subnets serves all other clients.
-edition: 2
 name: contoso
 zone: gtm.example.com
 nameServers:

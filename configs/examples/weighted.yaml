@@ -1,6 +1,5 @@
 # yaml-language-server: $schema=../schema/service.json
 # The Weighted method distributes clients by weight. Each client keeps getting the same endpoint.
-edition: 2
 name: contoso
 zone: gtm.example.com
 nameServers:

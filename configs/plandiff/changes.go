@@ -47,7 +47,7 @@ func OtherChanges(b, next *configs.Bundle) []string {
 		{"hostnames", "hostname"},
 		{"dnssec", "dnssec"},
 		{"updates", "update key"},
-		{"edition", "edition"},
+		{"defaultBackend", "defaultBackend"},
 		{"profileDefaults", "profileDefaults"},
 		{"primaryNode", "primaryNode"},
 		{"nodeKeys", "node key"},

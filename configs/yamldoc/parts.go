@@ -24,7 +24,6 @@ type Part struct {
 	tree     *Value // with the positions that it had in its first document
 
 	hasProblems bool          // such a part is not shared, so that every bundle reports its problems
-	Contextual  bool          // its canonical form depends on other parts, so it is not shared either
 	decoded     reflect.Value // valid once the part can be shared
 	canonical   string
 
@@ -210,7 +209,7 @@ func (r *Report) ShareParts(doc any, canonical []Section) SharedParts {
 }
 
 func (all SharedParts) share(p *Part, decoded reflect.Value, canonical string) {
-	if p == nil || p.hasProblems || p.Contextual {
+	if p == nil || p.hasProblems {
 		return
 	}
 	all[p.partKey] = p

@@ -32,9 +32,6 @@ type Refusal struct {
 
 // Ledger holds the services of one gateway. It is safe for concurrent use.
 type Ledger struct {
-	// Enforced reports whether shares apply now. If it is nil, they always do. Set it before the first request.
-	Enforced func() bool
-
 	created     time.Time
 	services    sync.Map      // maps ID to *Service
 	clients     *atomic.Int64 // open HTTP connections

@@ -54,9 +54,6 @@ func (s *Service) Exceeds(u Usage) bool {
 	if free > u.reserve() || u.Held < max(1, 2*free) {
 		return false
 	}
-	if enforced := s.ledger.Enforced; enforced != nil && !enforced() {
-		return false
-	}
 	probesNeedIt := u.Resource == Connections || u.Resource == Descriptors
 	return probesNeedIt && free < u.Limit/probeRoom || s.ledger.hasOthers(s)
 }

@@ -25,7 +25,7 @@ func Scan(h http.Header) (p Present) {
 		switch {
 		case name == "Via", name == cdnLoop:
 			p.Via = true
-		case name == RequestID, name == TraceParent, name == headerTraceState:
+		case name == RequestID, name == TraceParent:
 			p.IDs = true
 		case hopByHop(name), name == "Host":
 			p.HopByHop = true

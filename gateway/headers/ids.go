@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"math/rand/v2"
-	"net/http"
 	"strings"
 )
 
@@ -27,31 +26,24 @@ func invalidIDRune(r rune) bool {
 	return true
 }
 
+// NewRequestID returns 32 random hexadecimal digits.
+func NewRequestID() string {
+	var raw [16]byte
+	binary.LittleEndian.PutUint64(raw[:], rand.Uint64())
+	binary.LittleEndian.PutUint64(raw[8:], rand.Uint64())
+	var text [32]byte
+	hex.Encode(text[:], raw[:])
+	return string(text[:])
+}
+
 // W3C Trace Context, level 2.
 const (
 	TraceParent      = "Traceparent"
 	headerTraceState = "Tracestate"
 
-	parentLength  = 55 // length of a traceparent of version 00
-	maxTraceState = 512
-	maxVendors    = 32
+	parentLength    = 55 // length of a traceparent of version 00
+	maxParentLength = 512
 )
-
-// NewTraceParent returns a traceparent that starts a new trace. It has the random trace
-// ID flag set and the sampled flag cleared.
-func NewTraceParent() string {
-	var raw [24]byte
-	for i := 0; i < len(raw); i += 8 {
-		binary.LittleEndian.PutUint64(raw[i:], rand.Uint64()|1) // never all zeros
-	}
-	var text [parentLength]byte
-	copy(text[:], "00-")
-	hex.Encode(text[3:35], raw[:16])
-	text[35] = '-'
-	hex.Encode(text[36:52], raw[16:])
-	copy(text[52:], "-02")
-	return string(text[:])
-}
 
 // TraceID returns the trace ID in a traceparent, or "" if the traceparent is invalid.
 func TraceID(parent string) string {
@@ -67,7 +59,7 @@ func TraceID(parent string) string {
 	if allZeros(trace) || allZeros(span) || version == "ff" {
 		return ""
 	}
-	if more != "" && (version == "00" || more[0] != '-' || len(parent) > maxTraceState) { // later versions may be longer
+	if more != "" && (version == "00" || more[0] != '-' || len(parent) > maxParentLength) { // later versions may be longer
 		return ""
 	}
 	return trace
@@ -83,42 +75,3 @@ func lowerHex(s string) bool {
 }
 
 func allZeros(s string) bool { return strings.Trim(s, "0") == "" }
-
-// SanitizeTrace removes invalid trace context headers from h. It returns the trace ID,
-// or "" if there is no valid traceparent.
-func SanitizeTrace(h http.Header) string {
-	parent := h[TraceParent]
-	if len(parent) == 0 && len(h[headerTraceState]) == 0 {
-		return ""
-	}
-	id := ""
-	if len(parent) == 1 {
-		id = TraceID(parent[0])
-	}
-	if id == "" {
-		delete(h, TraceParent)
-	}
-	if id == "" || !validTraceState(h[headerTraceState]) {
-		delete(h, headerTraceState)
-	}
-	return id
-}
-
-// validTraceState reports whether a tracestate header is well-formed and within its
-// size limits. The gateway does not interpret the entries.
-func validTraceState(lists []string) bool {
-	length, vendors := 0, 0
-	for _, list := range lists {
-		length += len(list) + 1
-		for member := range strings.SplitSeq(list, ",") {
-			if member = strings.Trim(member, " \t"); member == "" {
-				continue
-			}
-			vendors++
-			if key, value, ok := strings.Cut(member, "="); !ok || key == "" || value == "" {
-				return false
-			}
-		}
-	}
-	return length <= maxTraceState+1 && vendors <= maxVendors
-}

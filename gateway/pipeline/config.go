@@ -18,14 +18,10 @@ type Config struct {
 	APIs       []API
 	Backends   backend.Config
 	Program    *policy.Program // optional policies of the scope above all APIs; its on-error runs for requests that match no API
-	Default    string          // optional backend for requests that match no API; it receives the client's Host
+	Default    string          // optional backend for requests that match no API
 
-	// Transparent forwards paths with control characters or dot segments if those cannot affect routing.
-	Transparent bool
 	// SecondAttempt is like that of an API, for requests that match none.
 	SecondAttempt bool
-	// CacheByOrigin adds the URLs of a pool to cache keys, so that a wrong server's responses do not outlast its plan.
-	CacheByOrigin bool
 	// LeadsToGateways reports whether a host name resolves to the service's own gateways. It may be nil.
 	LeadsToGateways func(host string) bool
 

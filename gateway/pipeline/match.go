@@ -114,7 +114,7 @@ func (g *generation) claim(m *match, r *http.Request) (claimed bool, no *refusal
 		m.unsafePath = refuseDots()
 	}
 	claimed = g.find(m, r)
-	if m.unsafePath != nil && !(g.config.Transparent && g.table.settles(m, hostOf(r.Host))) {
+	if m.unsafePath != nil && !g.table.settles(m, hostOf(r.Host)) {
 		return false, m.unsafePath
 	}
 	if (claimed || m.api == nil) && loosest != p.text && g.other(m, r, path{text: loosest}) {

@@ -124,12 +124,6 @@ func (p *Pipeline) HasAPI(name string) bool {
 	return g != nil && g.apiNames[name]
 }
 
-// Transparent returns Config.Transparent of the live generation.
-func (p *Pipeline) Transparent() bool {
-	g := p.live.Load()
-	return g != nil && g.config.Transparent
-}
-
 // SetOverrides replaces all operator overrides. The map is keyed by backend name, and
 // backends that are not in it have no override.
 func (p *Pipeline) SetOverrides(overrides map[string]backend.Override) {
@@ -291,9 +285,7 @@ func newGeneration(c Config, t *table, set *backend.Set, services policy.Service
 			defaultURL = b.URL
 		}
 	}
-	if c.CacheByOrigin {
-		g.origins = g.listOrigins()
-	}
+	g.origins = g.listOrigins()
 	if c.Default != "" {
 		g.unclaimed, _ = set.Find(c.Default)
 	}

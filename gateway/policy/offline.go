@@ -285,8 +285,8 @@ func AddField(r *http.Request, name, value string) {
 
 // Arrive adds the headers that a gateway sets before policies run: the body length and
 // the forwarding headers. It preserves existing forwarding headers and an existing
-// request ID. A transparent gateway adds CDN-Loop instead of Via.
-func Arrive(r *http.Request, client netip.Addr, id string, transparent bool) {
+// request ID.
+func Arrive(r *http.Request, client netip.Addr, id string) {
 	switch {
 	case r.ContentLength > 0:
 		r.Header.Set("Content-Length", strconv.FormatInt(r.ContentLength, 10))
@@ -308,9 +308,5 @@ func Arrive(r *http.Request, client netip.Addr, id string, transparent bool) {
 			r.Header.Set(name, value)
 		}
 	}
-	if transparent {
-		r.Header.Add("Cdn-Loop", "meridian")
-	} else {
-		r.Header.Add("Via", "1.1 meridian")
-	}
+	r.Header.Add("Cdn-Loop", "meridian")
 }

@@ -17,6 +17,7 @@ const (
 	CheckTrial        = "trial"
 	CheckExclusion    = "exclusion"
 	CheckLockout      = "lockout"
+	CheckMigration    = "migration"
 	CheckDegraded     = "degraded"
 	CheckRelay        = "relay"
 	CheckEmptyPool    = "emptyPool"
@@ -53,8 +54,6 @@ type Check struct {
 	ForTeams bool
 	// Traffic is true if it protects traffic, so that it does not hold a return to a plan that recently worked.
 	Traffic bool
-	// Protective is true if it only warns about a document of edition 1.
-	Protective bool
 	// Finds completes the heading of its table in the manual, in Markdown.
 	Finds string
 }
@@ -91,18 +90,22 @@ func Checks() []Check {
 			Finds: "[would break an API](#dependencies-of-apis) that is receiving traffic",
 		},
 		{
-			Name: CheckProbes, ForTeams: true, Traffic: true, Protective: true,
+			Name: CheckProbes, ForTeams: true, Traffic: true,
 			Finds: "[replaces a working server or health check](#probes-before-a-change) with a failing one",
 		},
 		{
-			Name: CheckTrial, ForTeams: true, Traffic: true, Protective: true,
+			Name: CheckTrial, ForTeams: true, Traffic: true,
 			Finds: "makes requests fail in its [trial](#trials)",
 		},
 		{
-			Name: CheckExclusion, ForTeams: true, Protective: true,
+			Name: CheckExclusion, ForTeams: true,
 			Finds: "sends requests to a server that an operator has taken out of service",
 		},
-		{Name: CheckLockout, Protective: true, Finds: "locks out the administrator who applies it"},
+		{Name: CheckLockout, Finds: "locks out the administrator who applies it"},
+		{
+			Name: CheckMigration, ForTeams: true,
+			Finds: "lacks keys that an [upgrade](upgrading.md#files-from-before-an-upgrade) has added to the plan",
+		},
 		{Name: CheckAccess, Finds: "is a rollback that would change the `access` section"},
 		{
 			Name: CheckDNSSECKeys,

@@ -8,8 +8,6 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-
-	"meridian/configs"
 )
 
 // object is a profile or an endpoint. It is a map, so that keys of later releases survive an edit.
@@ -170,7 +168,7 @@ func (o owner) desired(current object, s service, found problems) object {
 	}
 	next := maps.Clone(current)
 	if next == nil {
-		check, _ := configs.Recommended(false, s.inherited)["monitorConfig"].(object)
+		check := object{}
 		if shared, _ := s.inherited["monitorConfig"].(object); shared["initial"] == nil {
 			check["initial"] = "wait" // Kubernetes can publish an address before it serves
 		}

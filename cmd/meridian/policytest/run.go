@@ -72,7 +72,7 @@ func (t *Options) options(args []string) (o policy.TestOptions, err error) {
 			return o, fmt.Errorf("invalid protocol %q: must be http, https, ws or wss", p)
 		}
 	}
-	policy.Arrive(o.Request, o.Client, policy.TestID, false)
+	policy.Arrive(o.Request, o.Client, policy.TestID)
 	o.Region, o.Template, o.Answers, o.Protocols = t.Region, t.Template, t.BackendResponses, t.Protocols
 	o.Variables, o.Matched, o.Unmatched = t.Variables, t.Matched, t.Unmatched
 	o.Options.NamedValues = map[string]string{}

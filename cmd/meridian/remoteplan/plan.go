@@ -64,7 +64,7 @@ func Read(file string) (api.Bundle, error) {
 
 // canonicalPlan returns a bundle for a request, with its document as JSON.
 func canonicalPlan(b *configs.Bundle) api.Bundle {
-	out := api.Bundle{Name: "service.json", Document: string(b.Document)}
+	out := api.Bundle{Name: "service.json", Document: string(b.AsSubmitted())}
 	for _, f := range b.Files {
 		out.Files = append(out.Files, api.File{Path: f.Name, Data: f.Data})
 	}

@@ -105,10 +105,8 @@ type locationOutline struct {
 func (l locationOutline) id() string { return cmp.Or(l.ID, node.LocationID(l.Name)) }
 
 type profileOutline struct {
-	Name, TrafficRoutingMethod     string
-	TTL, Steering, ClientCacheTime any
-	MonitorConfig                  object
-	Endpoints                      []endpointOutline
+	Name, TrafficRoutingMethod string
+	Endpoints                  []endpointOutline
 }
 
 type endpointOutline struct {

@@ -46,9 +46,8 @@ func (s *ServiceAdd) Build(x *Addition, name string) error {
 	if s.Gateways {
 		s.addAPI(x, hosts)
 	} else {
-		profile["monitorConfig"] = s.healthCheck(x, hosts[min(1, len(hosts)-1)])
+		profile["monitorConfig"] = s.healthCheck(hosts[min(1, len(hosts)-1)])
 	}
-	x.followGatewayProfile(profile, len(s.TargetFlags) > 0)
 	if s.Method == "Priority" && x.bundle.Inherited()["singleActive"] == nil {
 		x.Step("If only one location may get requests at a time, add `singleActive: true` to the profile.")
 	}
@@ -132,7 +131,7 @@ func numbered(name string, i int) string {
 }
 
 // healthCheck returns the monitorConfig of a service without backends.
-func (s *ServiceAdd) healthCheck(x *Addition, host string) object {
+func (s *ServiceAdd) healthCheck(host string) object {
 	check := object{}
 	if len(s.TargetFlags) > 0 {
 		s.Protocol = cmp.Or(s.Protocol, "HTTP")
@@ -147,10 +146,7 @@ func (s *ServiceAdd) healthCheck(x *Addition, host string) object {
 		if s.ProbePath != "" {
 			check["path"] = s.ProbePath
 		} else if len(s.TargetFlags) == 0 { // it would inherit the path of the location's check
-			check["path"] = "/"
-			if statuses := x.bundle.RootStatuses(); statuses != nil {
-				check["expectedStatusCodeRanges"] = statuses
-			}
+			check["path"], check["expectedStatusCodeRanges"] = "/", configs.RootStatuses()
 		}
 		check["customHeaders"] = []object{{"name": "Host", "value": strings.Replace(host, "*", "health-check", 1)}}
 	}
@@ -196,40 +192,5 @@ func (s *ServiceAdd) addAPI(x *Addition, hosts []string) {
 	}
 	for _, host := range hosts {
 		x.Step("Follow the certificate order, and add any DNS record that it asks for:\nmeridian certificate show %s", output.ShellWord(host))
-	}
-}
-
-// followGatewayProfile completes a new profile in a document that has chosen no defaults. Such a document keeps its
-// choices in the gateway profile, and the new service would otherwise fail over much more slowly than the first.
-func (x *Addition) followGatewayProfile(profile object, hasTargets bool) {
-	first, missing := x.plan.profile(x.plan.Name), configs.Recommended(true, x.bundle.Inherited())
-	for key, value := range (object{"ttl": first.TTL, "clientCacheTime": first.ClientCacheTime, "steering": first.Steering}) {
-		if missing[key] != nil && value != nil {
-			profile[key] = value
-		}
-	}
-	if missing["steering"] != nil && first.Steering == nil {
-		x.Step("To move traffic away from errors and overload, add `steering: apply` to the profile.")
-	}
-	check, hasCheck := profile["monitorConfig"].(object)
-	timing, _ := missing["monitorConfig"].(object)
-	for key := range timing {
-		if hasTargets && first.MonitorConfig[key] != nil { // location endpoints inherit these
-			check[key] = first.MonitorConfig[key]
-		}
-	}
-	if hasCheck && timing["timeoutInSeconds"] != nil && len(x.plan.APIs) > 0 {
-		allowForApplication(check, first.MonitorConfig)
-	}
-}
-
-// allowForApplication raises the timeout of a check, because that of Meridian's gateways is too short for
-// an application.
-func allowForApplication(check, gateways object) {
-	const applicationTimeout = 5
-	timeout, _ := gateways["timeoutInSeconds"].(float64)
-	interval, _ := gateways["intervalInSeconds"].(float64)
-	if timeout > 0 && timeout < applicationTimeout && interval > applicationTimeout {
-		check["timeoutInSeconds"] = applicationTimeout
 	}
 }

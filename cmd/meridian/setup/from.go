@@ -137,7 +137,7 @@ func (s *Installation) completeSource(generated []byte) (out []generatedFile, er
 			edits = append(edits, importmerge.Edit{Path: key, Value: own[key]})
 		}
 	}
-	for _, key := range []string{"nameServerTTL", "safety", "profileDefaults", "certificates"} {
+	for _, key := range []string{"nameServerTTL", "profileDefaults", "certificates"} {
 		if own[key] != nil && d.Keys[key] == nil {
 			edits = append(edits, importmerge.Edit{Path: key, Value: own[key]})
 		}
@@ -160,18 +160,13 @@ func (s *Installation) completeSource(generated []byte) (out []generatedFile, er
 	return out, nil
 }
 
-// stateDefaults writes out the defaults on which init's document relies, if the imported one lacks them.
+// stateDefaults moves the profileDefaults of init's document into its profile, if the imported one has its own.
 func (s *Installation) stateDefaults(own object) {
-	inherited, profile := s.Source.Bundle.Inherited(), importmerge.Document{Keys: own}.List("profiles")[0]
 	shared, _ := own["profileDefaults"].(object)
 	delete(shared, "singleActive") // the imported profiles would inherit it
-	if s.Source.Keys["profileDefaults"] != nil || len(inherited) == 0 {
+	if s.Source.Keys["profileDefaults"] != nil {
 		delete(own, "profileDefaults")
-		addMissingKeys(profile, shared)
-	}
-	addMissingKeys(profile, configs.Recommended(true, inherited))
-	if s.Source.MaxTeamTTL == 0 {
-		own["safety"] = object{"maxTeamTTL": float64(configs.DefaultMaxTeamTTL())} // edits hold JSON values
+		addMissingKeys(importmerge.Document{Keys: own}.List("profiles")[0], shared)
 	}
 }
 

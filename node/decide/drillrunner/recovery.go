@@ -27,7 +27,7 @@ type recoveryCheck struct {
 // reachable node with the lowest name runs it, and less often if it is slow. The caller must hold d.mu.
 func (d *Runner) checkRecovery(r *drillRun, l *snapshot.Live, now time.Time) {
 	precedes := func(n members.Registration) bool { return n.Name < d.opts.Node }
-	due := l.Service.Protective && !r.spec.Context.DNSOnly && !r.check.running && !now.Before(r.check.next)
+	due := !r.spec.Context.DNSOnly && !r.check.running && !now.Before(r.check.next)
 	_, detection := drill.DetectionRange(r.monitors)
 	expected := map[drill.Mode]time.Duration{drill.Loss: r.spec.Context.TTL, drill.Outage: r.spec.Context.TTL + detection}
 	if !due || now.Sub(r.began) < expected[r.spec.Mode] || slices.ContainsFunc(d.opts.Peers.Reachable(), precedes) {
@@ -75,7 +75,7 @@ func standbyFaults(l *snapshot.Live, s *drill.Spec, recovering bool) (out []dril
 		}
 		name := l.Service.Plan.Profiles[id].Name
 		rest, lost := standbyState(l, id, s.Location)
-		down := lost && (rest.Down() || l.Service.Protective && s.Mode != drill.Drain)
+		down := lost && (rest.Down() || s.Mode != drill.Drain)
 		if l.FollowsPrimary(name) && l.Active[name].Location == s.Location && s.Mode != drill.Drain {
 			out = append(out, drill.StandbyFault{Service: name, Why: "a drill does not move its primary database", Down: true})
 		} else if _, failing := l.Applications.Failing[name]; failing && !down {

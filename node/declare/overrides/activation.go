@@ -48,7 +48,7 @@ func checkActivation(g *snapshot.Generation, in intent.Input, c intent.Command) 
 // checkDisks rejects a change that would move a profile with singleActive, if the nodes cannot save the move.
 // Overrides can always be reset.
 func (o *Overrides) checkDisks(ctx context.Context, l, next *snapshot.Live, c intent.Command) error {
-	if !l.Service.Protective || len(l.SingleActiveProfiles()) == 0 || c.Reset || slices.Contains(c.Bypass, catalogue.CheckStored) {
+	if len(l.SingleActiveProfiles()) == 0 || c.Reset || slices.Contains(c.Bypass, catalogue.CheckStored) {
 		return nil
 	}
 	return o.opts.CheckDisks(ctx, &snapshot.Live{

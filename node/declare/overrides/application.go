@@ -56,7 +56,7 @@ func strandedPools(l, next *snapshot.Live) (out []safety.Stranding) {
 		if p := &l.Service.Pools[i]; hasWorkingMember(l, p) && !hasWorkingMember(next, p) {
 			out = append(out, safety.Stranding{
 				Text:    fmt.Sprintf("pool %s would have no working member, because the others are down, disabled or passive", p.Name),
-				Refused: l.Service.Protective,
+				Refused: true,
 			})
 		}
 	}

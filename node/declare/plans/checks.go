@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"meridian/admin/api"
 	"meridian/cluster"
 	"meridian/internal/catalogue"
 	"meridian/node/base/members"
@@ -36,7 +35,7 @@ func (ck *checker) check(ctx context.Context, before *snapshot.Live, g *snapshot
 ) (held *HeldPlan, running map[cluster.NodeID]bool) {
 	running = ck.peers.rollCall(ctx) // first, because the safety checks send the plan to other nodes too
 	held = &HeldPlan{At: time.Now(), Version: g.Version}
-	held.Dangers, held.Warnings = ck.runSafetyChecks(ctx, before, g, bypass, dryRun)
+	held.Dangers = ck.runSafetyChecks(ctx, before, g, bypass, dryRun)
 	if len(held.Dangers) > 0 && !dryRun {
 		return held, running
 	}
@@ -54,27 +53,21 @@ func (ck *checker) check(ctx context.Context, before *snapshot.Live, g *snapshot
 // runSafetyChecks returns the checks that hold g, except those in bypass.
 func (ck *checker) runSafetyChecks(ctx context.Context, before *snapshot.Live, g *snapshot.Generation, bypass []string,
 	dryRun bool,
-) (dangers []safety.Violation, warnings []api.Finding) {
-	dangers = append(ck.checkRefused(before, g, bypass), ck.checkEffectOnTraffic(ctx, before, g, bypass, dryRun)...)
+) []safety.Violation {
+	if dangers := exceptBypassed(checkMigration(before.GenerationOrNil(), g), bypass); len(dangers) > 0 {
+		return dangers // the other checks would only report its effects
+	}
+	dangers := append(ck.checkRefused(before, g, bypass), ck.checkEffectOnTraffic(ctx, before, g, bypass, dryRun)...)
 	if before != nil && !before.Provisional() && !slices.Contains(bypass, catalogue.CheckProbes) {
 		dangers = append(dangers, ck.o.CheckProbes(context.WithoutCancel(ctx), before.Generation, g, dryRun)...)
 	}
-	dangers, warnings = enforce(before.GenerationOrNil(), g, append(dangers, ck.checkLockout(ctx, before, g)...), bypass)
-	return append(dangers, ck.checkDNSSEC(ctx, before.GenerationOrNil(), g, bypass, true)...), warnings
+	dangers = exceptBypassed(append(dangers, ck.checkLockout(ctx, before, g)...), bypass)
+	return append(dangers, ck.checkDNSSEC(ctx, before.GenerationOrNil(), g, bypass, true)...)
 }
 
-// enforce separates the failed checks that hold g from those that only warn about it.
-func enforce(before, g *snapshot.Generation, failed []safety.Violation, bypass []string) (dangers []safety.Violation, warnings []api.Finding) {
-	for _, v := range failed {
-		switch check, _ := catalogue.CheckOf(v.Rule); {
-		case slices.Contains(bypass, v.Rule):
-		case check.Protective && !g.Service.Protective && (before == nil || !before.Service.Protective):
-			warnings = append(warnings, warning(v.Rule, "%s", v.Text)...)
-		default:
-			dangers = append(dangers, v)
-		}
-	}
-	return dangers, warnings
+// exceptBypassed returns the failed checks that are not in bypass.
+func exceptBypassed(failed []safety.Violation, bypass []string) []safety.Violation {
+	return slices.DeleteFunc(slices.Clone(failed), func(v safety.Violation) bool { return slices.Contains(bypass, v.Rule) })
 }
 
 // checkEffectOnTraffic runs the safety checks that do not concern DNSSEC.
@@ -105,12 +98,13 @@ func (ck *checker) checkLiveTraffic(ctx context.Context, before, g *snapshot.Gen
 	return dangers
 }
 
-// holdAtStart holds the document that a node starts with if it breaks something that had
+// holdAtStart holds the document that a node starts with if it undoes a migration, breaks something that had
 // traffic under the saved plan, or fails a DNSSEC check. saved may be nil.
 func (ck *checker) holdAtStart(saved, g *snapshot.Generation) error {
 	ctx := ck.o.Group.Context()
-	var dangers []safety.Violation
+	dangers := checkMigration(saved, g)
 	switch {
+	case len(dangers) > 0:
 	case ck.o.Clustered: // the other checks run when the primary commits the document
 		dangers = ck.o.DNSSEC.CheckUnsigning(ctx, saved, g, nil)
 	case saved == nil: // there is no plan to fall back to, and importing a key needs a running node
@@ -123,7 +117,7 @@ func (ck *checker) holdAtStart(saved, g *snapshot.Generation) error {
 			ck.o.Logger.Warn("service document loaded with warning", "warning", w.Text)
 		}
 		dangers = append(ck.checkLiveTraffic(ctx, saved, g, p.bypass, false), ck.earlierFailures(saved, g)...)
-		dangers, _ = enforce(saved, g, dangers, p.bypass)
+		dangers = exceptBypassed(dangers, p.bypass)
 		dangers = append(dangers, ck.checkDNSSEC(ctx, saved, g, nil, len(dangers) > 0)...)
 	}
 	return ck.failures.holdFor(g, dangers)

@@ -70,6 +70,9 @@ func (cm *committer) commit(ctx context.Context, before *snapshot.Live, p propos
 		return out, err
 	}
 	cm.warn(p, append(warnings, held.Warnings...))
+	if before != nil {
+		g.Bundle.Succeed(before.Bundle)
+	}
 	previous, _ := cm.o.Heads.Newest()
 	h := cm.newHead(g, before, previous, p)
 	if p.term != 0 && p.fileHash != "" { // first, so that a crash cannot leave a primary without this record

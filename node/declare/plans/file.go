@@ -155,23 +155,21 @@ func (sf *serviceFile) unchanged(b *configs.Bundle) bool {
 	head, committed := sf.o.Heads.Newest()
 	switch {
 	case !sf.o.Clustered:
-		return sf.known.Restored && b.Document != nil && b.Hash == sf.known.Hash
+		return sf.known.Restored && b.Document != nil && b.HadHash(sf.known.Hash)
 	case !committed || b.Document == nil:
 		return false
 	case b.Hash == sf.known.Hash:
 		return true
-	case b.FormerHash == sf.known.Hash:
-		// Only the encoding has changed. The corrected one replaces the same plan, but not a later one.
-		return head.Hash != b.FormerHash
+	case b.HadHash(sf.known.Hash):
+		// Only the release has changed. The file is proposed in place of the plan that it became, but not of a later one.
+		return head.Hash != sf.known.Hash
 	case sf.known.Term >= head.Term, head.By == byFile:
 		return false
 	}
 	// There is no record of this term, as in the data directory of an earlier
 	// release, and the plan did not come from the file. Deployment tools renew
 	// modification times, so a document that was a plan before counts as old too.
-	wasPlan := slices.ContainsFunc(sf.history.Entries(), func(p planstore.Entry) bool {
-		return p.Hash == b.Hash || p.Hash == b.FormerHash
-	})
+	wasPlan := slices.ContainsFunc(sf.history.Entries(), func(p planstore.Entry) bool { return b.HadHash(p.Hash) })
 	if !wasPlan && sf.modifiedAfter(b, head.At) {
 		return false
 	}

@@ -102,7 +102,9 @@ func (ld *Loader) applyFile(ctx context.Context, before *snapshot.Live, b *confi
 		if err != nil {
 			return api.AnswerChanges{}, err
 		}
-		if err := ld.failures.holdFor(g, ld.o.DNSSEC.CheckUnsigning(ctx, before.GenerationOrNil(), g, nil)); err != nil {
+		active := before.GenerationOrNil()
+		dangers := append(checkMigration(active, g), ld.o.DNSSEC.CheckUnsigning(ctx, active, g, nil)...)
+		if err := ld.failures.holdFor(g, dangers); err != nil {
 			return api.AnswerChanges{}, err
 		}
 		return ld.activator.activate(before, g), nil

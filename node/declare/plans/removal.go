@@ -112,7 +112,7 @@ func locationDeletions(plan plandiff.Compiled, name string, hosts func(any) bool
 		switch r, _ := d.Get(c.Kind, c.Name); c.Kind {
 		case "nameServer":
 			addresses, _ := r.Value["addresses"].([]any)
-			return !plan.Protective || slices.ContainsFunc(addresses, func(a any) bool { return !hosts(a) })
+			return slices.ContainsFunc(addresses, func(a any) bool { return !hosts(a) })
 		case "endpoint":
 			profile, endpoint, _ := strings.Cut(c.Name, "/")
 			p, _ := d.Get("profile", profile)

@@ -14,9 +14,9 @@ import (
 )
 
 // checkImmediate refuses to remove a location without draining if clients depend on it. The trial of the
-// new plan is not enough, because it needs traffic and would cause a failover. Edition 1 has no such check.
+// new plan is not enough, because it needs traffic and would cause a failover.
 func (rm *remover) checkImmediate(ctx context.Context, l *snapshot.Live, name routing.LocationName, t api.ChangeOptions) error {
-	if !l.Service.Protective || !l.Declares(name) || slices.Contains(t.Bypass, catalogue.CheckLiveLocation) {
+	if !l.Declares(name) || slices.Contains(t.Bypass, catalogue.CheckLiveLocation) {
 		return nil
 	}
 	if err := rm.checkUsers(ctx, l, name, t); err != nil {
@@ -36,7 +36,7 @@ func (rm *remover) checkImmediate(ctx context.Context, l *snapshot.Live, name ro
 // checkUsers refuses to remove the active location of a profile, or the last working member of a pool. Either
 // can be idle for a long time, so neither the wait for its clients nor the trial of the new plan would notice.
 func (rm *remover) checkUsers(ctx context.Context, l *snapshot.Live, name routing.LocationName, t api.ChangeOptions) error {
-	if !l.Service.Protective || slices.Contains(t.Bypass, catalogue.CheckLiveLocation) {
+	if slices.Contains(t.Bypass, catalogue.CheckLiveLocation) {
 		return nil
 	}
 	for _, profile := range slices.Sorted(maps.Keys(l.Active)) {

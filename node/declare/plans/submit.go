@@ -105,9 +105,7 @@ func (sb *submitter) dryRun(ctx context.Context, before *snapshot.Live, p propos
 	}
 	out.Value, out.Answers = planhead.ShowVersion(g.Version).Text, safety.OnlyProfiles(safety.Compare(before, g), p.profiles)
 	out.Findings = append(out.Findings, sb.checks.allowUndo(&p, before.GenerationOrNil(), g)...)
-	dangers, warnings := sb.checks.runSafetyChecks(ctx, before, g, p.bypass, true)
-	out.Findings = append(out.Findings, warnings...)
-	for _, d := range dangers {
+	for _, d := range sb.checks.runSafetyChecks(ctx, before, g, p.bypass, true) {
 		out.Notes = append(out.Notes, fmt.Sprintf("this plan would be held by %s: %s", d.Rule, d.Text))
 	}
 	return nil

@@ -36,7 +36,7 @@ func (ck *checker) earlierFailures(before, g *snapshot.Generation) []safety.Viol
 func (ck *checker) checkProposal(ctx context.Context, before *snapshot.Live, g *snapshot.Generation, p proposal,
 ) (_ *HeldPlan, err error) {
 	active := before.GenerationOrNil()
-	if dangers, _ := enforce(active, g, ck.earlierFailures(active, g), p.bypass); p.by == byFile && len(dangers) > 0 {
+	if dangers := exceptBypassed(ck.earlierFailures(active, g), p.bypass); p.by == byFile && len(dangers) > 0 {
 		return &HeldPlan{At: time.Now(), Version: g.Version, Dangers: dangers}, nil
 	}
 	held, running := ck.check(ctx, before, g, p.bypass, false)
@@ -71,7 +71,7 @@ func acceptsFailures(check string) bool {
 }
 
 func (ck *checker) servicesToTry(before, g *snapshot.Generation, bypass []string) canary.Services {
-	if before == nil || !g.Service.Protective || slices.Contains(bypass, catalogue.CheckTrial) ||
+	if before == nil || slices.Contains(bypass, catalogue.CheckTrial) ||
 		len(before.Service.APIs) == 0 || before.Bundle.SameExcept(g.Bundle, "profiles", "records") {
 		return nil
 	}

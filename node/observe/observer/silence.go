@@ -55,7 +55,7 @@ func (ob *Observer) followSilence(l *snapshot.Live, now time.Time) {
 	ob.prober.SetSurroundings(healthprobe.Surroundings{
 		Peers: ob.hasPeers(), Silent: len(speaking) < len(all), Serving: ob.opts.Serving != nil && ob.opts.Serving(),
 		Peered: peered, Returned: returned, NameServers: nameServersOutside(ob.opts.Location, l.Service, nodes),
-		StandbyID: ob.standbyID(l),
+		StandbyID: string(ob.rows.Any.ID()),
 	})
 	ob.followPeered(l, peered, now)
 	if !ob.lag.lagged.Equal(now) { // a late tick makes all reports look overdue
@@ -79,14 +79,6 @@ func targetsOfSuspects(
 		}
 	}
 	return append(out, targetsIn(l, lost)...)
-}
-
-// standbyID returns healthprobe.Surroundings.StandbyID.
-func (ob *Observer) standbyID(l *snapshot.Live) string {
-	if !l.Service.ProbeStandby {
-		return ""
-	}
-	return string(ob.rows.Any.ID())
 }
 
 // probeNewlySilent probes all targets in the location of a node that has just fallen silent, because the

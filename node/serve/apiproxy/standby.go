@@ -20,7 +20,7 @@ const reportOverdue = 2 * time.Second
 // as long as all of those can use them. If none can, pools avoid a backend until it passes a probe from here.
 func (s *Server) updateStandby(now time.Time) {
 	allowed, failed := make(map[healthprobe.TargetID]bool, s.probeCount.Load()), map[string]bool{}
-	if l := s.opts.Live(); l != nil && l.Service.ProbeStandby && s.opts.Peers != nil {
+	if l := s.opts.Live(); l != nil && s.opts.Peers != nil {
 		reports, spare, direct := s.unusableElsewhere(l, now), s.pipeline.SpareBackends(now), namedDirectly(l.Service)
 		for i, key := range l.Index.Backends {
 			b := &l.Service.Backends[i]

@@ -35,8 +35,7 @@ func (ed *Edge) nameProblems() []api.Problem {
 		return nil
 	}
 	p := api.NewProblem(catalogue.CertificateWrongName, "node/"+node, wrongName, node, problems.Abbreviate(names))
-	// Some names may only be used without TLS, and older documents need not list the ones in use.
-	if len(names) < len(l.Service.ClientNames) || !l.Service.Protective {
+	if len(names) < len(l.Service.ClientNames) { // some names may only be used without TLS
 		p.Severity = catalogue.Info
 	}
 	return []api.Problem{p}
@@ -68,7 +67,7 @@ func certificateFiles(g *nodefile.Gateway) (out []servercert.Files) {
 }
 
 func (ed *Edge) servedNames() []string {
-	if l := ed.opts.Live(); l != nil && l.Service.Protective {
+	if l := ed.opts.Live(); l != nil {
 		return l.Service.ClientNames
 	}
 	return nil

@@ -49,13 +49,9 @@ func (ed *Edge) OpenGateway(g GatewayOptions) (err error) {
 		Alternatives: ed.requestAlternatives, Streams: ed.relayedStreamHandler, Starting: ed.opts.APIs.ListingServices, Balanced: ed.opts.Router.Balanced, Samples: g.Samples, Beacon: g.Beacon,
 		Node: ed.opts.Node, Location: string(ed.opts.Location), NotReady: ed.opts.Router.NotReady, Restrict: ed.opts.Router.Restrict,
 		Relayed: ed.apis.Invalidate, HasAPI: ed.apis.HasAPI, Stranded: ed.Stranded, ActivityOf: g.ActivityOf, Routed: g.Routed,
-		Random: g.Random, Transparent: ed.apis.Transparent, ServedNames: ed.servedNames, OpenFiles: fdlimit.Get(),
+		Random: g.Random, ServedNames: ed.servedNames, OpenFiles: fdlimit.Get(),
 		Limits: c.Limits, Trusted: c.TrustedProxies, Redirect: c.Redirect, ProfileOf: ed.countedProfile, GateOf: g.GateOf,
 		Logger: ed.opts.Logger.With("component", "gateway"), Registerer: ed.opts.Registerer, Issued: g.Issued, MutualTLS: ed.mutualTLS,
-	}
-	o.FairShares = func() bool {
-		l := ed.opts.Live()
-		return l != nil && l.Service.Protective
 	}
 	for _, l := range c.Listen {
 		o.Listen = append(o.Listen, gateway.Listener{

@@ -105,7 +105,7 @@ func (in *Inspector) trace(ctx context.Context, o traceRequest) (api.RequestResu
 	if err != nil {
 		return api.RequestResult{}, api.Errorf(api.Invalid, "%v", err)
 	}
-	policy.Arrive(r, a.Client, a.ID, in.opts.APIs.Pipeline().Transparent())
+	policy.Arrive(r, a.Client, a.ID)
 	out := api.RequestResult{
 		Node: in.opts.Node, Location: string(in.opts.Location), Method: r.Method, URL: in.opts.APIs.Pipeline().MaskKeys(o.Query.URL),
 		Forwards: api.List[api.Forward]{},

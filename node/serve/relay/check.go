@@ -58,9 +58,9 @@ func refusal(off routing.LocationName, cause string) error {
 }
 
 // reportedFailure returns the problem that the Monitor of a gateway in a location has found, or "".
-// Edition 1 ignores it, and a location that is down has no requests to relay.
+// A location that is down has no requests to relay.
 func (c Check) reportedFailure(l *snapshot.Live, location routing.LocationName) string {
-	if !l.Service.Protective || l.Assess(location).Health == routing.Down {
+	if l.Assess(location).Health == routing.Down {
 		return ""
 	}
 	for r, report := range members.InContact(c.Transport, time.Now()) {

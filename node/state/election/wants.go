@@ -46,7 +46,6 @@ type View struct {
 	Delay      time.Duration
 
 	ManualFailback bool
-	Protective     bool // not even disabling the active location makes a deposed one take over
 	FollowsPrimary bool // it has primaryCheck
 }
 
@@ -56,7 +55,7 @@ func (v *View) HasGateways() bool {
 }
 
 // keepsDeposedOut reports whether a location must not serve while it may have been deposed. DNS cannot ensure that.
-func (v *View) keepsDeposedOut() bool { return v.Protective && v.ManualFailback && v.HasGateways() }
+func (v *View) keepsDeposedOut() bool { return v.ManualFailback && v.HasGateways() }
 
 // HasGatewaysIn reports whether a location serves the profile through gateways.
 func (v *View) HasGatewaysIn(location routing.LocationName) bool {
@@ -238,7 +237,7 @@ func (e *Election) fitnessToTakeOver(p *profile, c Candidate) Fitness {
 	first, deposed := p.Location == "", p.deposed(p.view).Has(c.Location)
 	barred := c.Barred || deposed
 	switch {
-	case c.Location == p.Location, deposed && p.view.Protective:
+	case c.Location == p.Location, deposed:
 		return Disabled
 	case first && e.broken(p.name, c.Location), !first && (barred || !e.ready(p.name, c)):
 		return min(c.Fitness, Failed)

@@ -51,7 +51,7 @@ func Strandings(before, after *snapshot.Live) (out []Stranding) {
 		out = append(out, Stranding{
 			Text: fmt.Sprintf("no working location would be left for %s. Its clients would go to %s, but %s",
 				configs.Listed(services[r]), r.location, r.state),
-			Refused: r.state >= snapshot.Deposed && before.Service.Protective && after.Service.MinEnabledLocations > 0,
+			Refused: r.state >= snapshot.Deposed && after.Service.MinEnabledLocations > 0,
 		})
 	}
 	return out

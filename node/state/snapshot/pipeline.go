@@ -25,10 +25,9 @@ const NodeFileBackend = "gateway.backend/"
 func PipelineOf(s *configs.Service, c *nodefile.Node) pipeline.Config {
 	out := pipeline.Config{
 		Deployment: deploymentOf(s, c), Program: s.Policies, APIs: slices.Clone(s.APIs), Services: s.PoolHealth,
-		Backends: backend.Config{Backends: backendsAt(s, c.Location), Pools: s.Pools, RetryBudget: s.RetryBudget},
+		Backends:        backend.Config{Backends: backendsAt(s, c.Location), Pools: s.Pools, RetryBudget: s.RetryBudget},
+		LeadsToGateways: s.LeadsToGateways, SecondAttempt: s.SecondAttempt, Listened: listenedAt(s, c.Location),
 	}
-	out.Transparent, out.LeadsToGateways, out.SecondAttempt = s.Transparent, s.LeadsToGateways, s.SecondAttempt
-	out.Listened, out.CacheByOrigin = listenedAt(s, c.Location), s.Protective
 	for _, r := range s.Regions {
 		if r.Name != c.Location {
 			other := &nodefile.Node{Location: r.Name}

@@ -94,7 +94,7 @@ func (g *Generation) FollowsPrimary(name routing.ProfileName) bool {
 // CannotTakeOver reports whether a location stays passive even if the active one is disabled.
 func (f *Folding) CannotTakeOver(name routing.ProfileName, location routing.LocationName) bool {
 	a := f.Active[name]
-	return a.Deposed.Has(location) && f.Service.Protective || f.FollowsPrimary(name) && location != "" && location != a.Location
+	return a.Deposed.Has(location) || f.FollowsPrimary(name) && location != "" && location != a.Location
 }
 
 // MayRelease reports whether a target with manual failback can return without an operator, because
@@ -151,7 +151,6 @@ func (l *Live) ElectionView(id routing.ProfileID) *election.View {
 	p := &l.Service.Plan.Profiles[id]
 	v := &election.View{Forced: l.ForcedLocation(id), Frozen: Frozen(l.Outcome), Delay: l.Service.FailoverDelays[p.Name]}
 	v.ManualFailback, v.FollowsPrimary = l.Service.ManualFailback[p.Name], l.FollowsPrimary(p.Name)
-	v.Protective = l.Service.Protective
 	if v.Forced != "" {
 		if by := l.Outcome.Effective[l.ActivationTarget(id)].By; by != nil {
 			v.ForcedAt, v.ForcedTerm = by.ID.Time.Wall(), uint64(by.ID.Time)

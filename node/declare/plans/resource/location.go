@@ -36,7 +36,7 @@ func LocationRemoval(plan plandiff.Compiled, name string, hosts func(address any
 		addresses, _ := server["addresses"].([]any)
 		return slices.ContainsFunc(addresses, hosts)
 	})
-	isRemoved := func(backend object) bool { return plan.Protective && names(backend, "azureRegion") }
+	isRemoved := func(backend object) bool { return names(backend, "azureRegion") }
 	for _, pool := range remove("backend", "", isRemoved) {
 		remove("poolMember", pool.Name, func(member object) bool {
 			backend, _ := d.Get("backend", path.Base(text(member, "id")))

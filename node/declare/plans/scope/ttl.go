@@ -2,15 +2,11 @@ package scope
 
 import (
 	"fmt"
-	"math"
 )
 
 // maxTTL returns the largest TTL that a team may give to a profile.
 func (c change) maxTTL() uint32 {
 	limit := c.before.service.MaxTeamTTL
-	if limit == 0 {
-		return math.MaxUint32
-	}
 	for i := range c.before.service.Plan.Profiles {
 		limit = max(limit, c.before.service.Plan.Profiles[i].TTL)
 	}

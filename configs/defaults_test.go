@@ -2,6 +2,7 @@ package configs_test
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"net/netip"
 	"reflect"
@@ -14,14 +15,14 @@ import (
 	"meridian/configs"
 	"meridian/configs/importing"
 	"meridian/configs/plandiff"
-	"meridian/configs/yamldoc"
+	"meridian/gateway/backend"
 	"meridian/healthprobe"
 	"meridian/routing"
 )
 
-const editionHead = "name: www\nzone: gtm.test\nnameServers: [{name: a.example.net}, {name: b.example.net}]\n"
+const documentHead = "name: www\nzone: gtm.test\nnameServers: [{name: a.example.net}, {name: b.example.net}]\n"
 
-func editionBundle(t rapid.TB, text string) *configs.Bundle {
+func bundleOfText(t rapid.TB, text string) *configs.Bundle {
 	t.Helper()
 	b, err := configs.NewBundle("service.yaml", []byte(text), nil)
 	if err != nil {
@@ -30,11 +31,11 @@ func editionBundle(t rapid.TB, text string) *configs.Bundle {
 	return b
 }
 
-// compileEdition compiles a document as other nodes receive it.
-func compileEdition(t rapid.TB, text string, gateways ...configs.Gateway) *configs.Service {
+// compileAsReceived compiles a document as other nodes receive it.
+func compileAsReceived(t rapid.TB, text string, gateways ...configs.Gateway) *configs.Service {
 	t.Helper()
-	b := editionBundle(t, text)
-	s, err := editionBundle(t, string(b.Document)).Compile(configs.Options{Gateways: gateways})
+	b := bundleOfText(t, text)
+	s, err := bundleOfText(t, string(b.Document)).Compile(configs.Options{Gateways: gateways})
 	if err != nil || s.Hash != b.Hash {
 		t.Fatalf("got %v or another hash for\n%s", err, text)
 	}
@@ -45,7 +46,7 @@ func timingOf(c *healthprobe.Check) string {
 	return fmt.Sprint(c.Interval, c.Timeout, c.Tolerated, c.FastInterval)
 }
 
-func TestDefaultsOfEditions(t *testing.T) {
+func TestBuiltInDefaults(t *testing.T) {
 	const (
 		target  = "profiles: [{name: a, endpoints: [{name: us, target: 192.0.2.1, endpointLocation: westus2}]}]"
 		server  = "locations: [{name: westus2, gateways: [{name: us, addresses: [192.0.2.1]}]}]"
@@ -54,20 +55,18 @@ func TestDefaultsOfEditions(t *testing.T) {
 		status  = " /status-0123456789abcdef []"
 		root    = " / [{200 399} {401 401} {403 404}]"
 	)
-	for body, want := range map[string][2]string{
-		target:                         {"30 30s observe 30s 10s 3 0s / []", "30 30s apply 10s 5s 2 500ms" + root},
-		server:                         {"30 30s observe 5s 3s 2 0s" + status, "30 30s apply 10s 5s 2 500ms" + root},
-		server + "\napis: [{name: a}]": {"30 30s observe 5s 3s 2 0s" + status, "30 30s apply 10s 5s 2 500ms" + root},
-		gateway:                        {"30 30s observe 5s 3s 2 0s" + status, "10 30s apply 10s 3s 2 250ms" + status},
-		own:                            {"30 30s observe 5s 3s 2 0s /up []", "10 30s apply 10s 5s 2 500ms /up []"},
+	for body, want := range map[string]string{
+		target:                         "30 30s apply 10s 5s 2 500ms" + root,
+		server:                         "30 30s apply 10s 5s 2 500ms" + root,
+		server + "\napis: [{name: a}]": "30 30s apply 10s 5s 2 500ms" + root,
+		gateway:                        "10 30s apply 10s 3s 2 250ms" + status,
+		own:                            "10 30s apply 10s 5s 2 500ms /up []",
 	} {
-		for edition, want := range map[string]string{"": want[0], "edition: 1\n": want[0], "edition: 2\n": want[1]} {
-			node := configs.Gateway{Location: "eastus", Name: "n", Addrs: []netip.Addr{netip.MustParseAddr("192.0.2.9")}, Port: 80}
-			s := compileEdition(t, edition+editionHead+body, node)
-			p, c := &s.Plan.Profiles[0], &s.Monitors[len(s.Monitors)-1].Check
-			if got := fmt.Sprintln(p.TTL, s.FollowTime(0), p.Steering, timingOf(c), c.Path, c.Ranges); got != want+"\n" {
-				t.Errorf("%s%s:\ngot  %swant %s", edition, body, got, want)
-			}
+		node := configs.Gateway{Location: "eastus", Name: "n", Addrs: []netip.Addr{netip.MustParseAddr("192.0.2.9")}, Port: 80}
+		s := compileAsReceived(t, documentHead+body, node)
+		p, c := &s.Plan.Profiles[0], &s.Monitors[len(s.Monitors)-1].Check
+		if got := fmt.Sprintln(p.TTL, s.FollowTime(0), p.Steering, timingOf(c), c.Path, c.Ranges); got != want+"\n" {
+			t.Errorf("%s:\ngot  %swant %s", body, got, want)
 		}
 	}
 }
@@ -92,7 +91,7 @@ func TestTheNearestValueIsInherited(t *testing.T) {
 		shared, third := drawTiming(t)
 		profile, second := drawTiming(t)
 		endpoint, first := drawTiming(t)
-		s := compileEdition(t, fmt.Sprintf("edition: 2\n"+editionHead+checkedProfile+
+		s := compileAsReceived(t, fmt.Sprintf(documentHead+checkedProfile+
 			"profileDefaults: {ttl: 0, steering: off, monitorConfig: {%s}}\n"+
 			"backends: [{name: b, url: 'http://10.0.0.1', probe: {}}]", profile, endpoint, shared))
 		m, p := &s.Monitors[0], &s.Plan.Profiles[0]
@@ -109,7 +108,7 @@ func TestTheNearestValueIsInherited(t *testing.T) {
 }
 
 func TestALongTimeoutExtendsTheDefaultInterval(t *testing.T) {
-	s := compileEdition(t, fmt.Sprintf("edition: 2\n"+editionHead+checkedProfile, "timeoutInSeconds: 25", ""))
+	s := compileAsReceived(t, fmt.Sprintf(documentHead+checkedProfile, "timeoutInSeconds: 25", ""))
 	if got := s.Monitors[0].Check.Interval; got != 25*time.Second {
 		t.Errorf("got %v, want 25s", got)
 	}
@@ -120,30 +119,33 @@ func TestImportsKeepTheirBehaviour(t *testing.T) {
 		shared, _ := drawTiming(t)
 		profile, _ := drawTiming(t)
 		endpoint, _ := drawTiming(t)
-		source := fmt.Sprintf(editionHead+checkedProfile+"backends: [{name: b, url: 'http://10.0.0.1'}]\n"+
+		source := fmt.Sprintf(documentHead+checkedProfile+"backends: [{name: b, url: 'http://10.0.0.1'}]\n"+
 			"apis: [{name: a, serviceUrl: 'http://10.0.0.2'}]", profile, endpoint)
-		var into *configs.Bundle
-		var added string
-		if rapid.Bool().Draw(t, "merged") {
-			added = "edition: 2\nprofileDefaults: {ttl: 5, singleActive: true, monitorConfig: {" + shared + "}}\n"
-			into = editionBundle(t, added+editionHead)
-		}
-		r := &importing.Result{Document: []byte(source)}
-		if err := configs.StateSourceDefaults(r, into); err != nil {
+		added := "profileDefaults: {ttl: 5, singleActive: true, monitorConfig: {" + shared + "}}\n"
+		alone, merged := &importing.Result{Document: []byte(source)}, &importing.Result{Document: []byte(source)}
+		err := errors.Join(configs.StateSourceDefaults(alone, nil),
+			configs.StateSourceDefaults(merged, bundleOfText(t, added+documentHead)))
+		if err != nil {
 			t.Fatal(err)
 		}
 		behaviour := func(s *configs.Service) []any {
 			return []any{s.Plan.Profiles, s.Monitors, s.Backends, s.APIs[0].HostHeader, len(s.Warnings)}
 		}
-		got := compileEdition(t, added+string(r.Document))
-		if !got.Transparent || !reflect.DeepEqual(behaviour(got), behaviour(compileEdition(t, source))) {
-			t.Errorf("the import has changed, or lacks the edition:\n%s%s", added, r.Document)
+		got := compileAsReceived(t, string(alone.Document))
+		if !reflect.DeepEqual(behaviour(got), behaviour(compileAsReceived(t, added+string(merged.Document)))) {
+			t.Errorf("the import depends on its destination:\n%s%s", added, merged.Document)
+		}
+		if check := &got.Monitors[1].Check; profile == "" && timingOf(check) != "30s 10s 3 0s" || check.Ranges != nil {
+			t.Errorf("got the check %+v, want that of Azure", check)
+		}
+		if got.Plan.Profiles[0].TTL != 30 || got.Backends[0].HostHeader != backend.HostOfURL || got.APIs[0].SecondAttempt {
+			t.Errorf("the import lacks defaults of Azure:\n%s", alone.Document)
 		}
 	})
 }
 
 func TestSingleActiveIsInherited(t *testing.T) {
-	const document = editionHead + "profileDefaults: {singleActive: true}\nlocations: [{name: eastus}]\n" +
+	const document = documentHead + "profileDefaults: {singleActive: true}\nlocations: [{name: eastus}]\n" +
 		"profiles: [{name: a, %s, endpoints: [{name: a, target: 192.0.2.1, %s}]}]"
 	const priority, located = "trafficRoutingMethod: Priority", "location: eastus"
 	for _, tt := range []struct {
@@ -156,38 +158,16 @@ func TestSingleActiveIsInherited(t *testing.T) {
 		{"trafficRoutingMethod: Weighted", located, false, false},
 		{priority, "priority: 1", false, true},
 	} {
-		stored := editionBundle(t, fmt.Sprintf(document, tt.profile, tt.endpoint)).Document
-		s, err := editionBundle(t, string(stored)).Compile(configs.Options{})
+		stored := bundleOfText(t, fmt.Sprintf(document, tt.profile, tt.endpoint)).Document
+		s, err := bundleOfText(t, string(stored)).Compile(configs.Options{})
 		if (err != nil) != tt.fails || err == nil && s.Plan.Profiles[0].SingleActive != tt.on {
 			t.Errorf("%+v: got another result, with the error %v", tt, err)
 		}
 	}
 }
 
-func TestAnEditionDoesNotOutliveItsPlan(t *testing.T) {
-	const document = editionHead + "backends: [{name: b, url: 'http://10.0.0.1', probe: {}}]\n" +
-		"profiles: [{name: a, trafficRoutingMethod: Priority, singleActive: false, endpoints: [{name: a, target: 192.0.2.1}]}]"
-	var b *configs.Bundle
-	for _, edition := range []string{"", "edition: 2\n", "", "edition: 2\n"} {
-		text, err := yamldoc.FormatJSON([]byte(edition + document))
-		if err == nil {
-			b, err = b.Successor("service.json", text, nil)
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-		got, err := b.Compile(configs.Options{})
-		if want := compileEdition(t, edition+document); err != nil || got.Hash != want.Hash || !reflect.DeepEqual(got.Probes, want.Probes) {
-			t.Errorf("%q: the result depends on the previous plan (%v)", edition, err)
-		}
-		if kept := strings.Contains(string(b.Document), "singleActive"); kept != (edition != "") {
-			t.Errorf("%q: got %s, want singleActive only with an edition", edition, b.Document)
-		}
-	}
-}
-
 func TestProbesSendThePublicName(t *testing.T) {
-	const document = "edition: 2\n" + editionHead + "locations: [{name: eastus}]\nhostnames: [%s]\n" +
+	const document = documentHead + "locations: [{name: eastus}]\nhostnames: [%s]\n" +
 		"backends: [{name: b, probe: {}, %s}, {name: p, type: Pool, pool: {services: [{id: b}]}}]\n" +
 		"apis: [{name: a, backend: p, hosts: [%s]}]"
 	const plain, named = "url: 'http://app.internal:81'", "url: 'https://app.internal'"
@@ -205,7 +185,7 @@ func TestProbesSendThePublicName(t *testing.T) {
 		{"", named, "", "app.internal"},
 		{"", named + ", hostHeader: client", "", "www.gtm.test"},
 	} {
-		c := compileEdition(t, fmt.Sprintf(document, tt.hostnames, tt.backend, tt.hosts)).Probes[0].Check
+		c := compileAsReceived(t, fmt.Sprintf(document, tt.hostnames, tt.backend, tt.hosts)).Probes[0].Check
 		if got := strings.Join(append([]string{c.Host}, c.OtherHosts...), " "); got != tt.want {
 			t.Errorf("%+v: got %s", tt, got)
 		}
@@ -213,7 +193,7 @@ func TestProbesSendThePublicName(t *testing.T) {
 }
 
 func TestAStatedProbeHostHasNoFallback(t *testing.T) {
-	s := compileEdition(t, "edition: 2\n"+editionHead+"locations: [{name: eastus}]\n"+
+	s := compileAsReceived(t, documentHead+"locations: [{name: eastus}]\n"+
 		"backends: [{name: b, url: 'http://10.0.0.1', probe: {customHeaders: [{name: Host, value: b.test}]}}]\n"+
 		"apis: [{name: a, backend: b, hosts: [a.test]}]")
 	if c := s.Probes[0].Check; c.Host != "b.test" || c.OtherHosts != nil {
@@ -226,7 +206,7 @@ func TestProbesSendThePublicScheme(t *testing.T) {
 		"probe: {}": "[{X-Forwarded-Proto https}]", "probe: {}, hostHeader: backend": "[]", "probe: {protocol: TCP}": "[]",
 		"probe: {customHeaders: [{name: x-forwarded-proto, value: http}]}": "[{x-forwarded-proto http}]",
 	} {
-		s := compileEdition(t, "edition: 2\n"+editionHead+"backends: [{name: b, url: 'http://10.0.0.1', "+keys+"}]")
+		s := compileAsReceived(t, documentHead+"backends: [{name: b, url: 'http://10.0.0.1', "+keys+"}]")
 		if got := fmt.Sprint(s.Probes[0].Check.Headers); got != want {
 			t.Errorf("%s: got %s, want %s", keys, got, want)
 		}
@@ -234,17 +214,17 @@ func TestProbesSendThePublicScheme(t *testing.T) {
 }
 
 func TestImpliedChanges(t *testing.T) {
-	const document = "edition: 2\n" + editionHead + "locations: [{name: eastus}]\n" +
+	const document = documentHead + "locations: [{name: eastus}]\n" +
 		"profiles: [{name: www, trafficRoutingMethod: Priority}]\nbackends: [{name: b, url: 'http://10.0.0.1', probe: {}}]\n"
-	next := compileEdition(t, document+"profileDefaults: {singleActive: true}\nhostnames: [{name: a.example, dns: cname}]")
+	next := compileAsReceived(t, document+"profileDefaults: {singleActive: true}\nhostnames: [{name: a.example, dns: cname}]")
 	const want = "[~ profile www: singleActive becomes true ~ backend b: probes send the Host a.example]"
-	if got := fmt.Sprint(plandiff.ImpliedChanges(compileEdition(t, document), next)); got != want {
+	if got := fmt.Sprint(plandiff.ImpliedChanges(compileAsReceived(t, document), next)); got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
 
 func TestLocationsAloneAreAService(t *testing.T) {
-	if s := compileEdition(t, "edition: 2\n"+editionHead+"locations: [{name: eastus}]"); !s.DefaultGatewayProfile {
+	if s := compileAsReceived(t, documentHead+"locations: [{name: eastus}]"); !s.DefaultGatewayProfile {
 		t.Error("the gateway profile was not generated")
 	}
 }

@@ -1,0 +1,202 @@
+package configs
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+	"strconv"
+
+	"meridian/configs/netparse"
+	"meridian/configs/yamldoc"
+	"meridian/gateway/backend"
+	"meridian/routing"
+)
+
+// formerDefaults returns the keys that a valid document lacks to keep what its backends and clients saw with the
+// former defaults. It leaves out those that were unsafe, such as automatic failback and slow failover.
+func (b *Bundle) formerDefaults() []formerDefault {
+	m := migration{doc: &b.doc, gateway: CanonicalProfileName(b.doc.Zone, b.doc.Name)}
+	mentionsBaseURL := func(f File) bool { return bytes.Contains(f.Data, []byte("base-url")) }
+	m.hasBaseURLs = mentionsBaseURL(File{Data: b.Document}) || slices.ContainsFunc(b.Files, mentionsBaseURL)
+	m.steers = b.doc.ProfileDefaults.Steering == "apply" ||
+		slices.ContainsFunc(b.doc.Profiles, func(p ProfileDocument) bool { return p.Steering == "apply" })
+
+	m.addIf(b.doc.GeneratedNames == "" && len(b.doc.Profiles) > 0, "", "generatedNames", "all")
+	if m.mayUseGateways() {
+		m.addIf(b.doc.ProfileDefaults.Steering == "", "", "profileDefaults.steering", "observe")
+		m.addIf(b.doc.Geo.Learn == "", "", "geo.learn", "observe")
+		m.defaultBackend()
+	}
+	for i := range b.doc.Backends {
+		m.backend(&b.doc.Backends[i])
+	}
+	for i := range b.doc.APIs {
+		m.api(&b.doc.APIs[i])
+	}
+	m.ownServers()
+	for i := range b.doc.Profiles {
+		m.targets(&b.doc.Profiles[i])
+	}
+	return m.keys
+}
+
+// migration collects the result of formerDefaults.
+type migration struct {
+	doc         *ServiceDocument
+	gateway     routing.ProfileName
+	hasBaseURLs bool // a policy may send requests to a URL
+	steers      bool // second attempts need steering: apply
+	keys        []formerDefault
+}
+
+func (m *migration) addIf(needed bool, owner, key string, value any) {
+	if needed {
+		m.keys = append(m.keys, formerDefault{owner, key, value})
+	}
+}
+
+func (m *migration) isGatewayProfile(p *ProfileDocument) bool {
+	return CanonicalProfileName(m.doc.Zone, p.Name) == m.gateway
+}
+
+// gatewayProfile returns nil if that profile is generated.
+func (m *migration) gatewayProfile() *ProfileDocument {
+	for i := range m.doc.Profiles {
+		if m.isGatewayProfile(&m.doc.Profiles[i]) {
+			return &m.doc.Profiles[i]
+		}
+	}
+	return nil
+}
+
+// mayUseGateways is false if the document sends no client to a gateway.
+func (m *migration) mayUseGateways() bool {
+	own := m.gatewayProfile()
+	allLocations := len(m.doc.Locations) > 0 && (own == nil || len(own.Endpoints) == 0)
+	return allLocations || m.doc.usesGateways() || slices.ContainsFunc(m.doc.Profiles, hasLocationEndpoints)
+}
+
+func hasLocationEndpoints(p ProfileDocument) bool {
+	return slices.ContainsFunc(p.Endpoints, func(e EndpointDocument) bool { return e.AnswersGateways() })
+}
+
+// defaultBackend covers the requests that match no API.
+func (m *migration) defaultBackend() {
+	matchesAll := func(a APIDocument) bool { return len(a.Hosts) == 0 && cmp.Or(a.Path, "/") == "/" }
+	if d := &m.doc.DefaultBackend; !slices.ContainsFunc(m.doc.APIs, matchesAll) {
+		m.addIf(d.HostHeader == "", "", "defaultBackend.hostHeader", "backend")
+		m.addIf(d.SecondAttempt == nil && m.steers, "", "defaultBackend.secondAttempt", false)
+	}
+}
+
+func (m *migration) backend(d *BackendDocument) {
+	u, err := netparse.DestinationURL(d.URL)
+	if err != nil { // a pool has no URL
+		return
+	}
+	b, owner := &backend.Backend{URL: u}, entryPath("backends", d.Name)
+	changesHost := b.Kind() == backend.Requests && backend.HostByScheme.KeepsClients(u)
+	m.addIf(d.HostHeader == "" && changesHost, owner, "hostHeader", "backend")
+	if d.Probe == nil {
+		return
+	}
+	lacksPath := func(check *MonitorDocument) bool {
+		check.Protocol = probeProtocol(check, b)
+		return requestsDefaultPath(check)
+	}
+	m.addIf(lacksPath(d.Probe.monitor()), owner, "probe.path", "/")
+	for i := range d.Probe.AdditionalChecks {
+		at := entryPath(owner+".probe.additionalChecks", strconv.Itoa(i))
+		m.addIf(lacksPath(d.Probe.AdditionalChecks[i].monitor()), at, "path", "/")
+	}
+}
+
+func (m *migration) api(d *APIDocument) {
+	changesHost := d.Backend == ""
+	if u, err := netparse.BackendURL(d.ServiceURL); err == nil {
+		changesHost = backend.HostByScheme.KeepsClients(u)
+	}
+	owner := entryPath("apis", d.Name)
+	m.addIf(d.HostHeader == "" && (changesHost || m.hasBaseURLs && m.doc.mayRunPolicies(d)), owner, "hostHeader", "backend")
+	m.addIf(d.SecondAttempt == nil && m.steers, owner, "secondAttempt", false)
+}
+
+// requestsDefaultPath reports whether a check has no path. With a path, it accepts only status 200 by default.
+func requestsDefaultPath(check *MonitorDocument) bool {
+	return check.Path == "" && protocolOf(check).IsHTTP()
+}
+
+// additionalPaths sets the path of the additional checks in the monitorConfig of owner, which may be nil.
+func (m *migration) additionalPaths(owner string, check *MonitorDocument, path string) {
+	for i, d := range yamldoc.Or(check, MonitorDocument{}).AdditionalChecks {
+		at := entryPath(owner+".monitorConfig.additionalChecks", strconv.Itoa(i))
+		m.addIf(requestsDefaultPath(d.monitor()), at, "path", path)
+	}
+}
+
+// ownServers covers the servers under locations[].gateways, which were probed like Meridian's gateways.
+func (m *migration) ownServers() {
+	if !slices.ContainsFunc(m.doc.Locations, func(l LocationDocument) bool { return l.listsOwnServers() }) {
+		return
+	}
+	own, owner := m.gatewayProfile(), entryPath("profiles", m.doc.Name)
+	var shared MonitorDocument
+	if own != nil {
+		shared, owner = yamldoc.Or(own.MonitorConfig, shared), entryPath("profiles", own.Name)
+	}
+	m.addIf(own == nil, owner, "trafficRoutingMethod", "Performance")
+	m.addIf(requestsDefaultPath(&shared), owner, "monitorConfig.path", statusPath)
+	m.additionalPaths(owner, &shared, statusPath)
+	for i := range m.doc.Profiles {
+		m.locationChecks(&m.doc.Profiles[i], protocolOf(&shared).IsHTTP())
+	}
+}
+
+// locationChecks covers the checks that a profile makes of the servers in its locations.
+func (m *migration) locationChecks(p *ProfileDocument, inheritsPath bool) {
+	owner := entryPath("profiles", p.Name)
+	appliesToLocations := p.MonitorConfig != nil && !p.probesTargets() && !m.isGatewayProfile(p)
+	if appliesToLocations {
+		m.additionalPaths(owner, p.MonitorConfig, statusPath)
+	}
+	for i := range p.Endpoints {
+		e := &p.Endpoints[i]
+		check, at := p.monitorOf(e), entryPath(owner+".endpoints", e.Name)
+		if e.AnswersGateways() && check.Host == "" && (appliesToLocations || e.MonitorConfig != nil) {
+			m.addIf(!inheritsPath && check.hasRequest() && requestsDefaultPath(&check), at, "monitorConfig.path", statusPath)
+			m.additionalPaths(at, e.MonitorConfig, statusPath)
+		}
+	}
+}
+
+// targets covers the checks of a profile's targets. It sets their keys on the profile if no location shares them.
+func (m *migration) targets(p *ProfileDocument) {
+	owner, isGateway := entryPath("profiles", p.Name), m.isGatewayProfile(p)
+	onProfile := !isGateway && !hasLocationEndpoints(*p)
+	addKeys := func(owner string, check MonitorDocument) {
+		m.addIf(requestsDefaultPath(&check), owner, "monitorConfig.path", "/")
+		check = check.withTiming(m.doc.ProfileDefaults.MonitorConfig)
+		former := completeTiming(check, targetCheck, azureTiming()).TimeoutInSeconds
+		shorter := completeTiming(check, targetCheck, builtInTiming(targetCheck)).TimeoutInSeconds < former
+		m.addIf(shorter && !isGateway, owner, "monitorConfig.timeoutInSeconds", former)
+	}
+	usesProfile := false
+	for i := range p.Endpoints {
+		e := &p.Endpoints[i]
+		check, at := p.monitorOf(e), entryPath(owner+".endpoints", e.Name)
+		switch {
+		case e.AlwaysServe == yamldoc.Enabled, e.Target == "" && check.Host == "":
+		case onProfile && e.MonitorConfig == nil:
+			usesProfile = true
+		default:
+			addKeys(at, check)
+			m.additionalPaths(at, e.MonitorConfig, "/")
+		}
+	}
+	if usesProfile {
+		addKeys(owner, yamldoc.Or(p.MonitorConfig, MonitorDocument{}))
+	}
+	if p.probesTargets() && !isGateway {
+		m.additionalPaths(owner, p.MonitorConfig, "/")
+	}
+}

@@ -1,0 +1,31 @@
+package plans
+
+import (
+	"fmt"
+	"strings"
+
+	"meridian/internal/catalogue"
+	"meridian/node/state/safety"
+	"meridian/node/state/snapshot"
+)
+
+// maxListedKeys limits the keys in the message of checkMigration.
+const maxListedKeys = 40
+
+// checkMigration fails if g lacks keys that the migration of a stored plan has written. before may be nil.
+func checkMigration(before, g *snapshot.Generation) []safety.Violation {
+	if before == nil {
+		return nil
+	}
+	keys := g.Bundle.DroppedKeys(before.Bundle)
+	if len(keys) == 0 {
+		return nil
+	}
+	if more := len(keys) - maxListedKeys; more > 0 {
+		keys = append(keys[:maxListedKeys], fmt.Sprintf("and %d more", more))
+	}
+	return []safety.Violation{{Rule: catalogue.CheckMigration, Text: fmt.Sprintf(
+		"the upgrade has added keys to the plan that keep what backends and clients see, and this change would remove them. "+
+			"Add these keys, with these values or with others of your choice: %s. "+
+			"To export the plan with all of them, run: meridian plan show --out DIR", strings.Join(keys, ", "))}}
+}
