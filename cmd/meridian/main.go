@@ -19,7 +19,7 @@ import (
 
 // version is the number of the next release. The linker replaces it with the output of
 // packaging/version, which is the tag, or this number and the commit.
-var version = "0.6.0-dev"
+var version = "0.7.0-dev"
 
 // Exit codes.
 const (
