@@ -48,12 +48,13 @@ func TestRetries(t *testing.T) {
 	}
 }
 
-func TestMissingRouteIsNotADeletedResource(t *testing.T) {
-	notFound := api.Fault{Code: api.NotFound, Status: 404}
-	if got, err := failing(t, notFound, notFound).resource(t.Context(), profileKind, "shop"); err == nil {
-		t.Errorf("without the routes: got %v, want an error", got)
+func TestOnlyThePrimaryConfirmsADeletion(t *testing.T) {
+	notFound, gone := api.Fault{Code: api.NotFound, Status: 404}, api.Fault{Code: api.Precondition, Status: 412}
+	if got, err := failing(t, notFound, notFound).current(t.Context(), profileKind, "shop", "1"); err == nil {
+		t.Errorf("404 for every request: got %v, want an error", got)
 	}
-	if got, err := failing(t, notFound).resource(t.Context(), profileKind, "shop"); err != nil || got.Value != nil {
+	got, err := failing(t, notFound, gone).current(t.Context(), profileKind, "shop", "1")
+	if err != nil || got.Value != nil {
 		t.Errorf("without the profile: got %v, %v, want no value and no error", got, err)
 	}
 }
