@@ -114,6 +114,3 @@ func (f *Fault) Error() string {
 	}
 	return b.String()
 }
-
-// OlderRelease is part of the error for a request that another node is too old to execute.
-const OlderRelease = "runs a release that does not support this command"
