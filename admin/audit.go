@@ -43,8 +43,6 @@ type AuditOptions struct {
 	Files    int          // number of files to retain; default 64
 	Logger   *slog.Logger // if set, also receives each entry, so that a log collector has a copy
 
-	PreferMerged bool // see api.Audit
-
 	create func(path string) (auditWriter, error) // replaces createAudit in tests
 }
 
@@ -368,7 +366,7 @@ var errAuditEnough = errors.New("the page is full")
 // first; if after is 0, the newest ones. Invalid lines are left out, and hashes
 // are not checked: VerifyAudit does that.
 func (l *AuditLog) List(after uint64, limit int) (api.Audit, error) {
-	out := api.Audit{Head: l.Head(), PreferMerged: l.o.PreferMerged}
+	out := api.Audit{Head: l.Head()}
 	files, err := auditFiles(l.o.Dir)
 	if err != nil {
 		return out, fmt.Errorf("listing the audit log: %w", err)

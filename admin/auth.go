@@ -25,7 +25,6 @@ type gate struct {
 	tokens       Authenticator // nil if tokens are not configured
 	identities   Identities    // may be nil
 	required     bool
-	socketNames  bool
 	certificates *certificates // nil if TLS is disabled
 	roles        map[string]api.Role
 	failures     *rates // failed authentications by source address
@@ -35,8 +34,8 @@ type gate struct {
 func newGate(o Options, c *certificates) *gate {
 	return &gate{
 		tokens: o.Authenticator, required: o.RequireAuth, certificates: c, roles: o.TLS.ClientRoles,
-		identities: o.Sources.Identities, socketNames: o.SocketNames,
-		failures: newRates(float64(o.Limits.BadTokens), o.Limits.BadTokens), sessions: newSessions(),
+		identities: o.Sources.Identities,
+		failures:   newRates(float64(o.Limits.BadTokens), o.Limits.BadTokens), sessions: newSessions(),
 	}
 }
 

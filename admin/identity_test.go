@@ -74,7 +74,7 @@ func sessionRequests() []orderRequest {
 func TestCallersOnceAProviderExists(t *testing.T) {
 	f := start(t, func(o *admin.Options) {
 		o.Authenticator, o.Sources.Identities = &fakeTokens{}, &fakeIdentities{enabled: true}
-		o.SocketNames, o.Limits.BadTokens = true, 1
+		o.Limits.BadTokens = 1
 	})
 	for _, c := range []struct{ bearer, overTCP, onSocket string }{
 		{"", "", "socket:bob"},

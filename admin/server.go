@@ -28,7 +28,6 @@ import (
 type Options struct {
 	Listen            string        // host:port; a non-loopback address requires TLS and either tokens or client CAs; port 0 picks a free port
 	Socket            string        // path of a unix socket, created with mode 0600
-	SocketNames       bool          // record callers on the socket by name instead of by user ID
 	MetricsListen     string        // host:port that serves only /metrics, without TLS or authentication; optional
 	TLS               TLS           // TLS for Listen; the zero value disables it
 	Authenticator     Authenticator // nil if tokens are not configured

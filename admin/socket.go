@@ -36,11 +36,8 @@ func (g *gate) socketPrincipal(r *http.Request, c *caller) (Principal, error) {
 		return Principal{}, api.Errorf(api.Unauthorized,
 			"user ID %d may not use the socket; only root and user ID %d may", c.uid, os.Geteuid())
 	}
-	name := strconv.Itoa(c.uid)
-	if g.socketNames {
-		name = userName(r, name)
-	}
-	return Principal{Name: "socket:" + name, Subject: "uid " + strconv.Itoa(c.uid), Role: api.Admin}, nil
+	uid := strconv.Itoa(c.uid)
+	return Principal{Name: "socket:" + userName(r, uid), Subject: "uid " + uid, Role: api.Admin}, nil
 }
 
 // userName returns the user who ran sudo, or else the name of a user ID, or else that ID. The header is

@@ -87,7 +87,7 @@ func drillAbort(t *testing.T, c *harness.Cluster) {
 	}
 	awaitRestored(t, c, of, harness.ConvergeTime)
 	t.Logf("aborted everywhere after %v", time.Since(begin))
-	checkEnded(t, c, id, "aborted", "socket:0", "seen enough", c.Regions...)
+	checkEnded(t, c, id, "aborted", "socket:root", "seen enough", c.Regions...)
 	if _, err := c.Regions[1].API.AbortDrill(t.Context(), id, api.ChangeOptions{}); err == nil {
 		t.Error("a drill that has ended was aborted once more, want a refusal")
 	}

@@ -3,7 +3,6 @@ package healthprobe
 import (
 	"cmp"
 	"context"
-	"maps"
 	"net/netip"
 	"sync"
 	"time"
@@ -16,11 +15,6 @@ const (
 	// A server that both loses probes and responds more slowly than this probably has a full queue.
 	promptResponse = time.Second
 
-	// A server counts as overloaded for this long after many of its suspects have turned out to be healthy,
-	// unless their delays were steady.
-	overloadedFor = time.Minute
-	steadyWithin  = 100 * time.Millisecond
-
 	// This node is overloaded if a timer was recently later than lateTimer, and more than manyProbes are running.
 	lateTimer  = 250 * time.Millisecond
 	manyProbes = 128
@@ -28,13 +22,11 @@ const (
 
 // congestion limits the probes while a server or this node is overloaded.
 type congestion struct {
-	limitAlways bool          // Options.LimitFastProbes
-	slots       chan struct{} // semaphore for in-flight probes
+	slots chan struct{} // semaphore for in-flight probes
 
-	mu        *sync.Mutex                  // Monitor.mu, which guards all below
-	backlogs  map[netip.AddrPort]*backlog  // by server
-	overloads map[netip.AddrPort]time.Time // when each server was last found overloaded
-	late      time.Time                    // when a timer last exceeded lateTimer
+	mu       *sync.Mutex                 // Monitor.mu, which guards all below
+	backlogs map[netip.AddrPort]*backlog // by server
+	late     time.Time                   // when a timer last exceeded lateTimer
 }
 
 // enter waits until the concurrency limit allows another probe.
@@ -61,8 +53,7 @@ type backlog struct {
 
 	cleared     int // suspects that have turned out to be healthy
 	lastCleared time.Time
-	firstDelay  time.Duration // of the response that cleared the first of them
-	lossy       bool          // a probe of one of them was lost although the server was responding
+	lossy       bool // a probe of one of them was lost although the server was responding
 }
 
 // serverState is a diagnosis of why a probe has no result yet.
@@ -87,8 +78,6 @@ type suspect struct {
 	began      time.Time // start of its first probe
 	cleared    int       // of the backlog, when it joined
 	crowded    bool      // it has been one of more than manySuspects
-
-	overloaded bool // the server counted as overloaded when it joined
 }
 
 // server identifies the backlog of w. Names that have not been resolved yet share one. The lock is held.
@@ -119,8 +108,7 @@ func (c *congestion) joinBacklog(w *watch, began time.Time) suspect {
 		c.backlogs[server] = b
 	}
 	b.suspects[cmp.Or(t.Shared, t.ID)]++
-	overloaded := c.isOverloaded(server)
-	return suspect{congestion: c, target: t, backlog: b, began: began, cleared: b.cleared, overloaded: overloaded}
+	return suspect{congestion: c, target: t, backlog: b, began: began, cleared: b.cleared}
 }
 
 func (s *suspect) leave() {
@@ -140,31 +128,10 @@ func (s *suspect) leave() {
 func (s *suspect) clear(a *attempt) {
 	s.congestion.mu.Lock()
 	defer s.congestion.mu.Unlock()
-	c, b := s.congestion, s.backlog
+	b := s.backlog
 	b.lossy = b.lossy || a.repeated && s.cleared > 0
 	b.cleared++
 	b.lastCleared = time.Now()
-	// A queue grows or drains. If the delay is steady, further probes do no harm.
-	delay := a.Phases.Total
-	b.firstDelay = cmp.Or(b.firstDelay, delay)
-	queued := max(delay, b.firstDelay) >= s.target.Check.FastInterval && (delay-b.firstDelay).Abs() > steadyWithin
-	if queued && b.cleared > manyLate && len(b.suspects) > manySuspects {
-		if !c.isOverloaded(b.server) {
-			maps.DeleteFunc(c.overloads, func(server netip.AddrPort, _ time.Time) bool { return !c.isOverloaded(server) })
-		}
-		c.overloads[b.server] = b.lastCleared
-	}
-}
-
-// isOverloaded reports whether many probes of a server have recently waited in a queue. The lock is held.
-func (c *congestion) isOverloaded(server netip.AddrPort) bool {
-	return time.Since(c.overloads[server]) < overloadedFor
-}
-
-// limits reports whether t may get fewer probes than its check asks for. The gateways' own checks
-// always get all, because they are few and decide about whole locations.
-func (c *congestion) limits(t *Target, overloaded bool) bool {
-	return (c.limitAlways || overloaded) && !t.probesGateway()
 }
 
 // state diagnoses the server from what has happened since the first probe of s began.
@@ -175,7 +142,7 @@ func (s *suspect) state() serverState {
 	s.crowded = s.crowded || len(b.suspects) > manySuspects
 	overtaken := b.newest.Sub(s.began) >= fast
 	switch {
-	case !s.crowded, !s.congestion.limits(s.target, s.overloaded), overtaken:
+	case !s.crowded, s.target.probesGateway(), overtaken:
 		return responsive
 	case b.cleared-s.cleared > manyLate && time.Since(b.lastCleared) < 2*fast:
 		return queueing
@@ -195,7 +162,7 @@ func (s *suspect) nodeOverloaded() bool {
 	c := s.congestion
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return len(c.slots) > manyProbes && time.Since(c.late) < time.Second && c.limits(s.target, s.overloaded)
+	return len(c.slots) > manyProbes && time.Since(c.late) < time.Second && !s.target.probesGateway()
 }
 
 // joinSample reports whether a probe is part of the sample, which has as many as a single target would get.
@@ -211,4 +178,5 @@ func (s *suspect) joinSample() bool {
 
 // probesGateway reports whether t is a gateway's own check, or shares its probes. It is false for the
 // checks that services make of the same addresses, of which there can be thousands.
+// The gateways' own probes are never limited, because they are few and decide about whole locations.
 func (t Target) probesGateway() bool { return t.Check.Gateway && (t.Node != "" || t.Service != "") }

@@ -65,8 +65,8 @@ func New(o Options) (*Monitor, error) {
 		notifier:   notifier{log: o.Logger, changed: make(chan struct{}, 1)},
 	}
 	m.congestion = congestion{
-		mu: &m.mu, limitAlways: o.LimitFastProbes, slots: make(chan struct{}, o.Concurrency),
-		backlogs: map[netip.AddrPort]*backlog{}, overloads: map[netip.AddrPort]time.Time{},
+		mu: &m.mu, slots: make(chan struct{}, o.Concurrency),
+		backlogs: map[netip.AddrPort]*backlog{},
 	}
 	m.vantage = vantage{mu: &m.mu, opt: &m.opt, watches: &m.watches, reconnected: map[routing.LocationName]time.Time{}}
 	for f := range m.vantage.publicReferences {

@@ -48,9 +48,6 @@ type Options struct {
 	LastConnections func() arrivals.Times
 
 	Concurrency int // concurrent probes, 1 to 8192; default 512
-	// LimitFastProbes sends fewer overlapping probes while a server or this node may be overloaded.
-	// That can delay detection. Without it, the limits apply only after many late responses. See backlog.
-	LimitFastProbes bool
 
 	// Notify is called after changes of verdicts, of the anchor and of abstention,
 	// by one goroutine, in order, and at most twice a second while there are many.

@@ -73,7 +73,6 @@ func waitFor(ctx context.Context, r Result) Result {
 // busyServer is a server with many targets, and the nodes that probe them.
 type busyServer struct {
 	queueProber
-	unlimited     bool // the nodes do not have LimitFastProbes
 	outages, down atomic.Int64
 }
 
@@ -104,7 +103,7 @@ func (s *busyServer) startNodes(t *testing.T, prober Prober, check Check, nodes,
 	for i := range nodes {
 		m, err := New(Options{
 			Node: fmt.Sprint("n", i), Location: "a", Prober: prober, Concurrency: MaxConcurrency,
-			Logger: slog.New(slog.DiscardHandler), Changed: s.count, LimitFastProbes: !s.unlimited,
+			Logger: slog.New(slog.DiscardHandler), Changed: s.count,
 		})
 		if err == nil {
 			err = errors.Join(m.SetTargets(all), m.Start())
@@ -192,16 +191,13 @@ func TestCongestionDoesNotDelayGateways(t *testing.T) {
 		} {
 			clocktest.Bubble(t, func(t *testing.T) {
 				m := &congestion{
-					mu: new(sync.Mutex), limitAlways: true,
+					mu:    new(sync.Mutex),
 					slots: make(chan struct{}, MaxConcurrency), backlogs: map[netip.AddrPort]*backlog{},
 				}
 				congest(m)
 				c := confirmation{suspect: m.joinBacklog(&watch{target: *target}, time.Now()), running: 1}
 				if got := c.admit(); got != want {
 					t.Errorf("busy %s, %s: got overlapping probes %v, want %v", cause, target.ID, got, want)
-				}
-				if m.limitAlways = false; !c.admit() {
-					t.Errorf("busy %s, %s: got no overlapping probe without the limit, want one", cause, target.ID)
 				}
 			})
 		}
@@ -212,7 +208,7 @@ func TestCongestionDoesNotDelayGateways(t *testing.T) {
 func TestCrowdedProbesDetectJustAsFast(t *testing.T) {
 	const targets = 300
 	for _, hanging := range []int{1, manySuspects, manySuspects + 1, targets / 2, targets - 1, targets} {
-		run(t, Options{Concurrency: MaxConcurrency, LimitFastProbes: true}, initCheck(), targets, func(b *bubble) {
+		run(t, Options{Concurrency: MaxConcurrency}, initCheck(), targets, func(b *bubble) {
 			pass(time.Minute)
 			began, probes := time.Now(), 0
 			for i := range hanging {
@@ -319,7 +315,7 @@ func TestFastProbesDoNotKeepAQueueFull(t *testing.T) {
 }
 
 func TestLateTimerShowsOverload(t *testing.T) {
-	run(t, Options{Concurrency: MaxConcurrency, LimitFastProbes: true}, initCheck(), 1, func(b *bubble) {
+	run(t, Options{Concurrency: MaxConcurrency}, initCheck(), 1, func(b *bubble) {
 		for range manyProbes + 1 {
 			b.congestion.slots <- struct{}{}
 		}
@@ -361,20 +357,15 @@ func (p recoveringProber) Probe(ctx context.Context, t Target) Result {
 
 // Sparing a server takes no healthy target down, and delays the detection of the others by less than a timeout.
 func TestPartialRecoveryOfAServer(t *testing.T) {
-	t.Run("limited", func(t *testing.T) { testPartialRecovery(t, false, initCheck().Timeout) })
-	t.Run("unlimited", func(t *testing.T) { testPartialRecovery(t, true, 0) })
-}
-
-func testPartialRecovery(t *testing.T, unlimited bool, delay time.Duration) {
 	const targets, dead = 100, 11
 	check := initCheck()
 	usual := check.Interval + check.Timeout + time.Duration(check.Tolerated+1)*check.FastInterval
 	for silence := time.Duration(0); silence < check.Timeout; silence += time.Second {
 		for latency := time.Millisecond; silence+latency < check.Timeout; latency += time.Second {
 			clocktest.Bubble(t, func(t *testing.T) {
-				server := busyServer{unlimited: unlimited}
+				server := busyServer{}
 				server.startNodes(t, recoveringProber{time.Now().Add(20 * time.Second), silence, latency}, check, 1, targets)
-				pass(20*time.Second + usual + delay)
+				pass(20*time.Second + usual + check.Timeout)
 				if outages, down := server.outages.Load(), server.down.Load(); outages != dead || down != dead {
 					t.Errorf("silent for %v, then %v late: got %d outages and %d targets down, want %d",
 						silence, latency, outages, down, dead)
@@ -387,61 +378,37 @@ func testPartialRecovery(t *testing.T, unlimited bool, delay time.Duration) {
 // While a location's nodes are silent, its healthy server gets no extra probes, but its loss is detected quickly.
 func TestSuspectedLocationWithManyTargets(t *testing.T) {
 	const targets = 300
-	for _, limited := range []bool{true, false} {
-		run(t, Options{Concurrency: MaxConcurrency, LimitFastProbes: limited}, initCheck(), targets, func(b *bubble) {
-			var ids []TargetID
-			for i := range targets {
-				ids = append(ids, target(i))
-			}
-			suspect := func(seconds int) {
-				for range seconds {
-					b.SuspectLocation(ids)
-					pass(time.Second)
-				}
-			}
-			pass(time.Minute)
-			before := len(b.startsOf(ids[0]))
-			suspect(10)
-			if got := len(b.startsOf(ids[0])) - before; limited && got != 1 || !limited && got < 10 {
-				t.Errorf("limited %t: got %d probes, want 1 with the limit and at least 10 without", limited, got)
-			}
-			lost := time.Now()
-			b.set(ReasonTimeoutHeaders, ids...)
-			suspect(8)
-			for _, id := range ids {
-				if changes := b.after(id, lost); len(changes) != 1 {
-					t.Errorf("limited %t: got the changes %+v of %s, want it down", limited, changes, id)
-				}
-			}
-		})
-	}
-}
-
-// Without LimitFastProbes, a stall can cause one burst of probes, but they do not keep the server overloaded.
-func TestOverloadEndsWithoutLimitFastProbes(t *testing.T) {
-	longtest.MarkUnlessRace(t)
-	for _, percent := range []int{30, 60, 80} {
-		for _, stall := range []time.Duration{2 * time.Second, 4 * time.Second, 8 * time.Second} {
-			clocktest.Bubble(t, func(t *testing.T) {
-				const nodes, targets = 2, 200
-				check, server := overlappingCheck(5*time.Second, 3*time.Second), &busyServer{unlimited: true}
-				server.cost = check.Interval * time.Duration(percent) / (100 * nodes * targets)
-				server.startNodes(t, server, check, nodes, targets)
-				pass(30 * time.Second)
-				server.enqueue(stall)
-				pass(90 * time.Second)
-				down, outages := server.down.Load(), server.outages.Load()
-				if down > 0 || stall < check.Timeout && outages > 0 {
-					t.Errorf("%v at %d %%: got %d outages and %d targets down, want none", stall, percent, outages, down)
-				}
-			})
+	run(t, Options{Concurrency: MaxConcurrency}, initCheck(), targets, func(b *bubble) {
+		var ids []TargetID
+		for i := range targets {
+			ids = append(ids, target(i))
 		}
-	}
+		suspect := func(seconds int) {
+			for range seconds {
+				b.SuspectLocation(ids)
+				pass(time.Second)
+			}
+		}
+		pass(time.Minute)
+		before := len(b.startsOf(ids[0]))
+		suspect(10)
+		if got := len(b.startsOf(ids[0])) - before; got != 1 {
+			t.Errorf("got %d probes, want 1", got)
+		}
+		lost := time.Now()
+		b.set(ReasonTimeoutHeaders, ids...)
+		suspect(8)
+		for _, id := range ids {
+			if changes := b.after(id, lost); len(changes) != 1 {
+				t.Errorf("got the changes %+v of %s, want it down", changes, id)
+			}
+		}
+	})
 }
 
 // The limit depends on the number of suspected targets, and not on how many others their server has.
 func TestFewSuspectsOnALargeServer(t *testing.T) {
-	run(t, Options{Concurrency: MaxConcurrency, LimitFastProbes: true}, initCheck(), 300, func(b *bubble) {
+	run(t, Options{Concurrency: MaxConcurrency}, initCheck(), 300, func(b *bubble) {
 		pass(30 * time.Second)
 		before := len(b.startsOf(target(0)))
 		for range 5 {

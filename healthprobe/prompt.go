@@ -28,22 +28,22 @@ func (m *Monitor) promptAll(ids []TargetID, ifDown bool) {
 		}
 	}
 	for _, watches := range servers {
-		m.congestion.promptServer(watches, !ifDown && slices.ContainsFunc(watches, (*watch).justResponded))
+		promptServer(watches, !ifDown && slices.ContainsFunc(watches, (*watch).justResponded))
 	}
 }
 
 // promptServer probes the targets of one server. The lock is held.
 //
-// Overload also makes a location look lost, and further probes would keep it going. So where limits apply,
-// a server with many targets gets none while it responds. Otherwise, the more it has, the less often each is probed.
-func (c *congestion) promptServer(watches []*watch, responding bool) {
+// Overload also makes a location look lost, and further probes would keep it going. So a server with many
+// targets gets none while it responds. Otherwise, the more it has, the less often each is probed.
+func promptServer(watches []*watch, responding bool) {
 	probes := map[TargetID]bool{}
 	for _, w := range watches {
 		probes[cmp.Or(w.target.Shared, w.target.ID)] = true
 	}
 	for _, w := range watches {
 		check := &w.target.Check
-		if len(probes) <= manySuspects || !c.limits(&w.target, c.isOverloaded(w.server())) {
+		if len(probes) <= manySuspects || w.target.probesGateway() {
 			w.promptEvery(check.FastInterval)
 		} else if !responding {
 			w.promptEvery(min(check.Interval, check.FastInterval*time.Duration(len(probes)/manySuspects)))

@@ -40,16 +40,9 @@ func NamesLocation(text, name, id string) bool {
 	return named
 }
 
-// EmbeddedGeo describes the built-in tables of client locations and their
-// licences, one table per line.
+// EmbeddedGeo describes the built-in table of client locations and its licence.
 func EmbeddedGeo() (string, error) {
-	regions, err := geo.Regions.Origin()
-	if err != nil {
-		return "", err
-	}
-	countries, err := geo.Countries.Origin()
-	describe := func(o *geo.Origin) string {
-		return fmt.Sprintf("%s, built %s, licence %s", o.Source, o.Built.Format(time.DateOnly), o.Licence)
-	}
-	return fmt.Sprintf("regions of clients: %s; %s\ncountries of clients: %s", describe(&regions), regions.Note, describe(&countries)), err
+	o, err := geo.BuiltInOrigin()
+	built := o.Built.Format(time.DateOnly)
+	return fmt.Sprintf("regions of clients: %s, built %s, licence %s; %s", o.Source, built, o.Licence, o.Note), err
 }

@@ -46,8 +46,6 @@ type Audit struct {
 	Entries List[AuditEntry] `json:"entries" nullable:"false"`
 	Head    AuditHead        `json:"head"`
 	Oldest  uint64           `json:"oldest" doc:"Sequence number of the oldest stored entry, or 0 if the log is empty"`
-
-	PreferMerged bool `json:"preferMerged,omitempty" doc:"Whether the node file sets admin.auditView to cluster"`
 }
 
 // AuditReport is the result of verifying an audit log.

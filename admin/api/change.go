@@ -17,7 +17,7 @@ const (
 // ChangeOptions holds the parameters common to all mutating calls. The server sets By, Names
 // and Profiles, and the caller provides the rest.
 type ChangeOptions struct {
-	By      string        // the caller: a token name, a certificate name or "socket:0", for example
+	By      string        // the caller: a token name, a certificate name or "socket:root", for example
 	Reason  string        // reason for the change
 	Bypass  []string      // safety rules to override, such as "minEnabledLocations"
 	Wait    string        // WaitNone, WaitReachable or WaitAll; the server defaults to WaitReachable

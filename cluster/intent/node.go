@@ -64,10 +64,6 @@ type Node struct {
 	// Features is the result of the function Features.
 	Features []string `json:"features,omitempty"`
 
-	// GeoBuiltIn names the IP geolocation table built into the node. Earlier releases leave it
-	// empty and use the country table.
-	GeoBuiltIn string `json:"geoBuiltIn,omitempty"`
-
 	// Moved is when the node last started with another name, location or address than before. It
 	// is zero if that has never happened.
 	Moved Time `json:"moved,omitempty"`
@@ -210,8 +206,6 @@ func (n Node) checkNames() error {
 		return fmt.Errorf("zone %.40q: must be at most %d bytes of printable text", n.Zone, maxZone)
 	case len(n.Version) > maxVersion || !printable(n.Version):
 		return fmt.Errorf("version %.70q: must be at most %d bytes of printable text", n.Version, maxVersion)
-	case n.GeoBuiltIn != "" && !label(n.GeoBuiltIn):
-		return fmt.Errorf("geoBuiltIn %.70q: must be at most %d lower-case letters, digits and hyphens", n.GeoBuiltIn, maxLabel)
 	}
 	return nil
 }

@@ -138,16 +138,6 @@ func newClusterAudit(a *globalFlags, local *cobra.Command) *cobra.Command {
 
 	merged := a.withClient(func(cmd *cobra.Command, _ []string, c *client.Client) error {
 		q.Limit, _ = f.GetInt("limit") // local defines it
-		if !required() {
-			own, err := c.Audit(cmd.Context(), 0, q.Limit)
-			if err != nil {
-				return err
-			}
-			if !own.PreferMerged {
-				fmt.Fprintln(cmd.ErrOrStderr(), "note: this is one node's log; add --all for the entries of all nodes")
-				return a.show(cmd.OutOrStdout(), own, func(w io.Writer) { writeAudit(w, &own) })
-			}
-		}
 		q.Since, q.Until = since.Time, until.Time
 		page, err := c.ClusterAudit(cmd.Context(), q)
 		if err != nil {

@@ -62,7 +62,7 @@ func TestAuditVerify(t *testing.T) {
 	}
 }
 
-// TestAuditList checks that "audit" and "audit list" both list the entries.
+// TestAuditList checks that "audit list" and "audit --after" both list the node's own entries.
 func TestAuditList(t *testing.T) {
 	server := fakeNode(t, map[string]any{"GET /v1/audit": api.Audit{
 		Head: api.AuditHead{Seq: 7, Hash: "ab", Missed: 2},
@@ -71,7 +71,7 @@ func TestAuditList(t *testing.T) {
 			{Seq: 7, At: instant("2026-01-02T03:04:06Z"), Remote: "192.0.2.9", Path: "/v1/plan", Operation: "none", Status: 401, Outcome: "refused"},
 		},
 	}})
-	for _, args := range [][]string{{"audit"}, {"audit", "list"}, {"audit", "--limit", "5"}} {
+	for _, args := range [][]string{{"audit", "list"}, {"audit", "--after", "0", "--limit", "5"}} {
 		code, out, errs := lineOf(append(args, "--server", server)...)
 		if code != 0 {
 			t.Errorf("%v: got %d %q", args, code, errs)
@@ -84,32 +84,28 @@ func TestAuditList(t *testing.T) {
 	}
 }
 
-// TestClusterAudit checks which arguments select the merged view, and the fallback for older nodes.
+// TestClusterAudit checks which arguments select the merged view.
 func TestClusterAudit(t *testing.T) {
 	own := api.Audit{Entries: []api.AuditEntry{{Reason: "own entry"}}}
-	older := fakeNode(t, map[string]any{"GET /v1/audit": own})
-	own.PreferMerged = true
-	current := fakeNode(t, map[string]any{"GET /v1/audit": own, "GET /v1/cluster/audit": api.ClusterAudit{
+	server := fakeNode(t, map[string]any{"GET /v1/audit": own, "GET /v1/cluster/audit": api.ClusterAudit{
 		Entries: []api.ClusterAuditEntry{{AuditEntry: api.AuditEntry{Seq: 3, Reason: "merged entry"}, Conflict: true}},
 	}})
 	for _, tt := range []struct {
-		server, args string
-		code         int
-		want         string
+		args string
+		code int
+		want string
 	}{
-		{current, "", 0, "3 (conflict)"},
-		{current, "--all -o json", 0, "merged entry"},
-		{current, "--node a --query entries", 0, "merged entry"},
-		{current, "list", 0, "own entry"},
-		{current, "--after 0", 0, "own entry"},
-		{current, "-o json", 0, "own entry"},
-		{current, "-o tsv", 0, "own entry"},
-		{current, "--query entries", 0, "own entry"},
-		{current, "--after 1 --all", 1, "cannot be combined"},
-		{older, "", 0, "note: this is one node's log"},
-		{older, "", 0, "own entry"},
+		{"", 0, "3 (conflict)"},
+		{"--all -o json", 0, "merged entry"},
+		{"--node a --query entries", 0, "merged entry"},
+		{"list", 0, "own entry"},
+		{"--after 0", 0, "own entry"},
+		{"-o json", 0, "own entry"},
+		{"-o tsv", 0, "own entry"},
+		{"--query entries", 0, "own entry"},
+		{"--after 1 --all", 1, "cannot be combined"},
 	} {
-		code, out, errs := lineOf(strings.Fields("audit " + tt.args + " --server " + tt.server)...)
+		code, out, errs := lineOf(strings.Fields("audit " + tt.args + " --server " + server)...)
 		if code != tt.code || !strings.Contains(out+errs, tt.want) {
 			t.Errorf("audit %s: got %d %q %q, want %d and %q", tt.args, code, out, errs, tt.code, tt.want)
 		}

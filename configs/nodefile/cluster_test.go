@@ -87,7 +87,7 @@ gateway:
 	}
 	want := gatewayconfig.Limits{
 		Connections: 7, HeaderBytes: 4096, Header: 3 * time.Second, Idle: time.Minute, Stall: 8 * time.Second,
-		Relays: 9, LogRate: 1000,
+		Relays: 9, LateRequests: time.Minute, LogRate: 1000,
 	}
 	if g.Limits != want {
 		t.Errorf("limits: got %+v; want %+v", g.Limits, want)
@@ -107,7 +107,7 @@ gateway: {listen: [{address: "127.0.1.1:8080"}, {address: "127.0.1.1:8081"}, {ad
 	}
 	want := gatewayconfig.Limits{
 		Connections: 10_000, HeaderBytes: 64 << 10, Header: 10 * time.Second, Idle: 2 * time.Minute,
-		Stall: time.Minute, Relays: 4096,
+		Stall: time.Minute, Relays: 4096, LateRequests: time.Minute,
 	}
 	if g.Limits != want || g.Public(true) != 0 {
 		t.Errorf("got limits %+v, public number %d; want %+v and the first listener", g.Limits, g.Public(true), want)
@@ -207,7 +207,6 @@ func TestAdminBeyondLoopback(t *testing.T) {
 		"loopback with TLS":  {"listen: \"[::1]:1\", " + secure, nodefile.Admin{Listen: "[::1]:1", TLS: &nodefile.KeyPair{Certificate: "conf/a.pem", Key: "conf/a.key"}}},
 		"client certificate": {"listen: \":1\", clientCAs: ca.pem, clientRoles: {a b: viewer, c: admin}, " + secure, nodefile.Admin{Listen: ":1", AuthRequired: true, TLS: &nodefile.KeyPair{Certificate: "conf/a.pem", Key: "conf/a.key"}, ClientCAs: "conf/ca.pem", ClientRoles: map[string]string{"a b": "viewer", "c": "admin"}}},
 	} {
-		tt.want.SocketNames, tt.want.MergedAudit = true, true
 		if diff := cmp.Diff(tt.want, parsedNode(t, "service: s\nadmin: {"+tt.text+"}").Admin); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
 		}

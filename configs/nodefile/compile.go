@@ -15,7 +15,6 @@ import (
 	"meridian/configs/yamldoc"
 	"meridian/dnsserver/dnsconfig"
 	"meridian/routing"
-	"meridian/routing/geo"
 )
 
 const defaultAdminListen = "127.0.0.1:8053"
@@ -88,7 +87,6 @@ func (c *compiler) node() *Node {
 		c.r.Distinct(d.Node.Roles, p.Key("roles"))
 		c.checkForgetAfter(n.ForgetAfter, p.Key("forgetAfter"))
 	}
-	n.Geo.BuiltIn = cmp.Or(geo.BuiltIn(d.Geo.BuiltIn), geo.Regions)
 	for _, name := range d.Geo.Databases {
 		n.Geo.Databases = append(n.Geo.Databases, c.file(name))
 	}
@@ -194,8 +192,6 @@ func (c *compiler) admin() Admin {
 	out := Admin{
 		Listen: d.Listen, Socket: c.file(d.Socket), MetricsListen: d.MetricsListen,
 		ClientCAs: c.file(d.ClientCAs), ClientRoles: d.ClientRoles, AuthRequired: d.Auth == "required",
-		SocketNames: cmp.Or(d.SocketCaller, "name") == "name",
-		MergedAudit: cmp.Or(d.AuditView, "cluster") == "cluster",
 	}
 	if d.TLS != nil {
 		out.TLS = &KeyPair{Certificate: c.file(d.TLS.Certificate), Key: c.file(d.TLS.Key)}
@@ -313,6 +309,6 @@ func (c *compiler) probe() Probe {
 	}
 	return Probe{
 		References:       c.addresses(d.References, 0, p.Key("references")),
-		RequireReference: d.RequireReference, LimitFastProbes: yamldoc.Or(d.LimitFastProbes, true),
+		RequireReference: d.RequireReference,
 	}
 }

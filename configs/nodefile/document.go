@@ -134,10 +134,8 @@ type ProbeSection struct {
 	// them only while a reference responds. Use it for active/passive services. Default:
 	// false.
 	RequireReference bool `json:"requireReference,omitempty"`
-	// If true, the node sends fewer fast probes to a server whose targets or backends become
-	// slow together, and while the node itself is overloaded. That protects a stalled server,
-	// but can delay detection. If false, it does so only for a minute after many late responses. Default: true.
-	LimitFastProbes *bool `json:"limitFastProbes,omitempty"`
+
+	_ struct{} `removed:"limitFastProbes"`
 }
 
 // ResolverSection configures host name lookups.
@@ -165,17 +163,13 @@ type AdminSection struct {
 	// they must as soon as any token exists. With required, they always must. Other
 	// addresses always require authentication. Default: auto.
 	Auth string `json:"auth,omitempty" rule:"enum=auto|required"`
-	// How callers on the socket are recorded. With name, it is the user's name, from before sudo,
-	// as in socket:alice. With uid, it is the user ID of the process, as in socket:0. Default: name.
-	SocketCaller string `json:"socketCaller,omitempty" rule:"enum=name|uid"`
-	// Entries that meridian audit lists without --all or a filter: those of the whole cluster, or only
-	// this node's. Default: cluster.
-	AuditView string `json:"auditView,omitempty" rule:"enum=cluster|node"`
 	// Disk space for the copies of all nodes' audit logs, in MiB. Default: 128.
 	AuditCopiesMiB int `json:"auditCopiesMiB,omitempty" rule:"min=16,max=16384"`
 	// Additional address that serves only /metrics, as IP:port. It has neither TLS nor
 	// authentication, so use it only on a private network. Default: none.
 	MetricsListen string `json:"metricsListen,omitempty" rule:"env"`
+
+	_ struct{} `removed:"socketCaller,auditView"`
 }
 
 // AdminTLSSection is the certificate of the admin API.
@@ -188,15 +182,13 @@ type AdminTLSSection struct {
 
 // NodeGeoSection selects the databases that map client addresses to locations.
 type NodeGeoSection struct {
-	// Built-in geolocation table to use. The regions table distinguishes states and regions
-	// within large countries. The countries table gives the same answers as earlier
-	// releases. Use the same value on all nodes. Default: regions.
-	BuiltIn string `json:"builtIn,omitempty" rule:"enum=regions|countries"`
 	// Paths of MaxMind DB (mmdb) files that override the built-in table, relative to the
 	// node file. If several files contain an address, the last one takes precedence.
 	// To restart quickly, the node keeps decoded copies in geo-cache in its data directory. You can delete them or
 	// leave them out of backups, which only slows down the next start.
 	Databases []string `json:"databases,omitempty" rule:"items=16,env,length=4096"`
+
+	_ struct{} `removed:"builtIn"`
 }
 
 // LogSection configures the log.

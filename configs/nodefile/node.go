@@ -18,7 +18,6 @@ import (
 	"meridian/internal/autoscale/driver"
 	"meridian/internal/network/dnswire"
 	"meridian/routing"
-	"meridian/routing/geo"
 )
 
 // Node is a validated node file with its defaults filled in. Paths that were relative
@@ -85,8 +84,6 @@ type Probe struct {
 	References []netip.AddrPort
 	// RequireReference is set if nothing but a reference may show that the network works.
 	RequireReference bool
-	// LimitFastProbes also applies to the probes that a gateway sends to its backends.
-	LimitFastProbes bool
 }
 
 // Resolver configures name lookups of a node.
@@ -107,10 +104,6 @@ type Admin struct {
 	// AuthRequired is true if clients must always authenticate, either because auth is
 	// required or because Listen is not a loopback address.
 	AuthRequired bool
-	// SocketNames is true if callers on the socket are recorded by name.
-	SocketNames bool
-	// MergedAudit is true if meridian audit lists the entries of all nodes by default.
-	MergedAudit bool
 }
 
 // KeyPair names the PEM files of a certificate and of its private key.
@@ -119,7 +112,6 @@ type KeyPair struct{ Certificate, Key string }
 // Geo selects the built-in location table and lists the mmdb files that are
 // merged over it; later ones take precedence.
 type Geo struct {
-	BuiltIn   geo.BuiltIn
 	Databases []string
 }
 

@@ -24,7 +24,6 @@ func TestNodeDefaults(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := &nodefile.Node{
-		Geo:  nodefile.Geo{BuiltIn: "regions"},
 		Name: "west-1", Location: "westus2", Display: "West US 2",
 		Roles: nodefile.Roles{DNS: true, Probe: true, Admin: true}, DataDir: "/var/lib/meridian",
 		DNS: nodefile.DNS{
@@ -32,8 +31,7 @@ func TestNodeDefaults(t *testing.T) {
 			TCP:       dnsconfig.Limits{Connections: 1000, PerSource: 64, Queries: 10000, IdleTimeout: 10 * time.Second},
 			RateLimit: dnsconfig.RateLimit{Answers: 1000},
 		},
-		Admin:      nodefile.Admin{Listen: "127.0.0.1:8053", SocketNames: true, MergedAudit: true},
-		Probe:      nodefile.Probe{LimitFastProbes: true},
+		Admin:      nodefile.Admin{Listen: "127.0.0.1:8053"},
 		Log:        nodefile.Log{Level: slog.LevelInfo, Format: "text"},
 		PlanSource: "file", Service: "/etc/meridian/service.yaml",
 		History: nodefile.History{Retention: 720 * time.Hour, MaxBytes: 180 << 20, AuditBytes: 128 << 20},
@@ -61,10 +59,10 @@ dns:
   cookieSecretFile: keys/cookie
   tcp: {maxConnections: "7", maxConnectionsPerClient: 6, maxQueriesPerConnection: 5, idleTimeout: PT1M}
   rateLimit: {enabled: false, responsesPerSecond: 4}
-probe: {references: ["192.0.2.53:5353", "[2001:db8::53]:53"], limitFastProbes: true}
+probe: {references: ["192.0.2.53:5353", "[2001:db8::53]:53"]}
 resolver: {servers: [192.0.2.1, "2001:db8::1", "192.0.2.2:5300"]}
 admin: {listen: "[::1]:9000", socket: run/admin.sock}
-geo: {builtIn: countries, databases: [/srv/a.mmdb, b.mmdb]}
+geo: {databases: [/srv/a.mmdb, b.mmdb]}
 log: {level: debug, format: json}
 planSource: file
 service: ../service.yaml
@@ -79,14 +77,14 @@ service: ../service.yaml
 			TCP:       dnsconfig.Limits{Connections: 7, PerSource: 6, Queries: 5, IdleTimeout: time.Minute},
 			RateLimit: dnsconfig.RateLimit{Off: true, Answers: 4},
 		},
-		Probe: nodefile.Probe{LimitFastProbes: true, References: []netip.AddrPort{
+		Probe: nodefile.Probe{References: []netip.AddrPort{
 			netip.MustParseAddrPort("192.0.2.53:5353"), netip.MustParseAddrPort("[2001:db8::53]:53"),
 		}},
 		Resolver: nodefile.Resolver{Servers: []netip.AddrPort{
 			netip.MustParseAddrPort("192.0.2.1:53"), netip.MustParseAddrPort("[2001:db8::1]:53"), netip.MustParseAddrPort("192.0.2.2:5300"),
 		}},
-		Admin: nodefile.Admin{Listen: "[::1]:9000", Socket: "conf/run/admin.sock", SocketNames: true, MergedAudit: true},
-		Geo:   nodefile.Geo{BuiltIn: "countries", Databases: []string{"/srv/a.mmdb", "conf/b.mmdb"}},
+		Admin: nodefile.Admin{Listen: "[::1]:9000", Socket: "conf/run/admin.sock"},
+		Geo:   nodefile.Geo{Databases: []string{"/srv/a.mmdb", "conf/b.mmdb"}},
 		Log:   nodefile.Log{Level: slog.LevelDebug, Format: "json"}, PlanSource: "file", Service: "service.yaml",
 		History: nodefile.History{Retention: 720 * time.Hour, MaxBytes: 180 << 20, AuditBytes: 128 << 20},
 	}
@@ -173,6 +171,21 @@ func TestEditionKey(t *testing.T) {
 		"colour: 1":  "supported keys are node, dns,",
 	} {
 		_, err := nodefile.Parse("node.yaml", []byte(line+rest), noEnv)
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", line, err, want)
+		}
+	}
+}
+
+func TestRemovedKeys(t *testing.T) {
+	for line, want := range map[string]string{
+		"admin: {socketCaller: name}":    "3:9: admin.socketCaller",
+		"admin: {auditView: cluster}":    "3:9: admin.auditView",
+		"probe: {limitFastProbes: true}": "3:9: probe.limitFastProbes",
+		"geo: {builtIn: regions}":        "3:7: geo.builtIn",
+	} {
+		_, err := nodefile.Parse("node.yaml", []byte("node: {name: a, location: eastus}\nservice: s.yaml\n"+line), noEnv)
+		want = "node.yaml:" + want + ": this key was removed and can be deleted"
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", line, err, want)
 		}

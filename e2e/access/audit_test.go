@@ -145,7 +145,7 @@ func TestAuditWithFrozenDisk(t *testing.T) {
 	for _, r := range c.Regions {
 		awaitAudit(t, r, "working", "frozen-disable", "frozen-enable", `n2 +reachable .* 1-3 .*  verified`)
 	}
-	if out := other.Command(t, "audit"); strings.Contains(out, "frozen-") || strings.Contains(out, "NODE") {
-		t.Errorf("without admin.auditView, got\n%s\nwant only the node's own log", out)
+	if out := other.Command(t, "audit"); !strings.Contains(out, "frozen-enable") {
+		t.Errorf("without --all, got\n%s\nwant the entries of all nodes", out)
 	}
 }

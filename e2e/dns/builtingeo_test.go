@@ -10,9 +10,9 @@ import (
 	"meridian/internal/testing/porttest"
 )
 
-// TestBuiltInTables asks a name server without a geo database for clients on
+// TestBuiltInTable asks a name server without a geo database for clients on
 // both coasts of the United States.
-func TestBuiltInTables(t *testing.T) {
+func TestBuiltInTable(t *testing.T) {
 	harness.Parallel(t)
 	const east, west = "198.51.100.1", "198.51.100.2"
 	const service = `name: contoso
@@ -30,24 +30,17 @@ profiles:
       - {name: east, target: ` + east + `, alwaysServe: Enabled, geoMapping: [US]}
       - {name: west, target: ` + west + `, alwaysServe: Enabled, geoMapping: [US-CA, US-WA]}
 `
-	for _, tt := range []struct{ name, setting, westCoast string }{
-		{"default", "", west},
-		{"countries", "geo: {builtIn: countries}\n", east},
+	at := porttest.Reserve(t, "127.0.0.1")
+	n := harness.NewNode(t, "", fmt.Sprintf("node: {name: a, location: us-east-1, roles: [dns], dataDir: state}\ndns: {listen: [%q]}\nservice: service.yaml\n", at), service)
+	n.Start(t)
+	for client, want := range map[string]string{
+		"128.32.1.0/24":  west, // UC Berkeley
+		"128.95.1.0/24":  west, // University of Washington
+		"2607:f140::/48": west, // UC Berkeley
+		"18.9.22.0/24":   east, // MIT
+		"128.59.1.0/24":  east, // Columbia
 	} {
-		t.Run(tt.name, func(t *testing.T) {
-			at := porttest.Reserve(t, "127.0.0.1")
-			n := harness.NewNode(t, "", fmt.Sprintf("node: {name: a, location: us-east-1, roles: [dns], dataDir: state}\ndns: {listen: [%q]}\nservice: service.yaml\n%s", at, tt.setting), service)
-			n.Start(t)
-			for client, want := range map[string]string{
-				"128.32.1.0/24":  tt.westCoast, // UC Berkeley
-				"128.95.1.0/24":  tt.westCoast, // University of Washington
-				"2607:f140::/48": tt.westCoast, // UC Berkeley
-				"18.9.22.0/24":   east,         // MIT
-				"128.59.1.0/24":  east,         // Columbia
-			} {
-				harness.AwaitAnswer(t, harness.StartTime, at, "A nearest.gtm.test +subnet="+client, want)
-				harness.AwaitAnswer(t, harness.StartTime, at, "A state.gtm.test +subnet="+client, want)
-			}
-		})
+		harness.AwaitAnswer(t, harness.StartTime, at, "A nearest.gtm.test +subnet="+client, want)
+		harness.AwaitAnswer(t, harness.StartTime, at, "A state.gtm.test +subnet="+client, want)
 	}
 }

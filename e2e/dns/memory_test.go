@@ -15,7 +15,7 @@ import (
 )
 
 // maxNameServer is the limit, in MiB, on the anonymous memory of a node that has only
-// the dns role, one zone and the built-in region table. Such a node uses about 23 MiB.
+// the dns role, one zone and the built-in location table. Such a node uses about 23 MiB.
 const maxNameServer = 26
 
 // TestMemory measures a name server after startup, after queries, and after several

@@ -46,7 +46,6 @@ func slowHTTP(t *testing.T, path string, words []string) {
 	}))
 	file := strings.Replace(harness.GatewayNode("West US", "127.0.0.1:0", harness.ClosedAddress), "gateway: {",
 		"gateway: {limits: {stallTimeout: 6s}, ", 1)
-	file += "\ngeo: {builtIn: countries}\n" // the memory bound below is about connections, not location data
 	n, url := harness.ServeGateway(t, file, harness.APIService("West US", fmt.Sprintf(`
 backends: [{name: b, url: %q}]
 apis: [{name: b, path: /, backend: b}]

@@ -174,11 +174,10 @@ const (
 	IdentityProviderFailing  = "identity_provider_failing"
 
 	GeoUnreadable            = "geo_unreadable"
-	GeoTableDiffers          = "geo_table_differs"
 	LocationNeverChosen      = "location_never_chosen"
 	LatencyTableDiffers      = "latency_table_differs"
 	LatencyNotMeasured       = "latency_not_measured"
 	BeaconCertificateMissing = "beacon_certificate_missing"
 )
 
-const problemCount = 169
+const problemCount = 168

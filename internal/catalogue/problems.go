@@ -818,12 +818,6 @@ func problems() [problemCount]Problem {
 			Advice: "A file in `geo.databases` is missing or damaged.",
 		},
 		{
-			Code: GeoTableDiffers, Severity: Info, Kind: Clients,
-			Advice: "Name servers use different [built-in location tables](../dns/routing.md#the-built-in-table). " +
-				"This is expected during an upgrade. Afterwards, set `geo.builtIn` to the same value on all " +
-				"nodes.",
-		},
-		{
 			Code: LocationNeverChosen, Severity: Info, Kind: Clients,
 			Advice: "A location is [not the first choice of any " +
 				"client](../dns/routing.md#locations-that-are-never-chosen). Add more precise geolocation data, " +

@@ -106,7 +106,7 @@ func (b *Stage) openAudit() error {
 		return nil
 	}
 	log, err := admin.OpenAudit(admin.AuditOptions{
-		PreferMerged: b.Config.Admin.MergedAudit, Dir: AuditDir(b.Config.DataDir),
+		Dir:  AuditDir(b.Config.DataDir),
 		Node: b.Config.Name, Logger: b.Log.With("component", "audit"),
 	})
 	if err != nil {

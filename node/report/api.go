@@ -58,7 +58,7 @@ func (r *Stage) NewAPI(
 	}
 	server, err := admin.New(admin.Options{
 		Listen: c.Admin.Listen, MetricsListen: c.Admin.MetricsListen, Bind: b.Startup.Listen, TLS: adminTLS(&c.Admin),
-		Socket: c.Admin.Socket, SocketNames: c.Admin.SocketNames, RetryCertificates: b.Startup.HadPlan(),
+		Socket: c.Admin.Socket, RetryCertificates: b.Startup.HadPlan(),
 		Authenticator: d.Secrets, RequireAuth: c.Admin.AuthRequired, Audit: b.AuditLog, Resumed: b.Group.JustResumed,
 		Sources: sources, Gatherer: st.Publisher.Gatherer(b.Registry),
 		Registerer: b.Registry, Redactor: b.Redactor, Logger: b.Log.With("component", "admin"),

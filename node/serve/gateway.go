@@ -94,7 +94,7 @@ func newAPIs(
 	c := b.Config
 	s := apiproxy.New(apiproxy.Options{
 		Node: c.Name, Location: c.Location, Config: c.Gateway, GossipKeyFile: gossipKeyFile(c),
-		Resolvers: c.Resolver.Servers, LimitFastProbes: c.Probe.LimitFastProbes, AvailableMemory: load.AvailableMemory(),
+		Resolvers: c.Resolver.Servers, AvailableMemory: load.AvailableMemory(),
 		Live: st.Publisher.Load, Subscriptions: d.Subscriptions.Index, Counters: counts, Secret: d.SecretValues.Value,
 		Peers: b.Members, SigningKeys: b.SigningKeys, MissedPurges: purgeLog.TakeMissed, Dialer: b.System.BackendDialer,
 		Event: st.Journal.Event, Record: st.Journal.Record, Redactor: b.Redactor, Random: b.System.Random("backends"),

@@ -21,7 +21,7 @@ func randomPlaces(n int) []Place {
 
 func BenchmarkDecode(b *testing.B) {
 	for b.Loop() {
-		if _, err := Regions.layer(); err != nil {
+		if _, err := builtInLayer(); err != nil {
 			b.Fatal(err)
 		}
 	}

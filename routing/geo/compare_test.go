@@ -13,7 +13,7 @@ import (
 	"meridian/routing"
 )
 
-var compareWith = flag.String("compare", "", "mmdb `file` that TestCompare compares the built-in tables with")
+var compareWith = flag.String("compare", "", "mmdb `file` that TestCompare compares the built-in table with")
 
 // share is the part of some networks for which a built-in table agrees with a
 // reference database.
@@ -65,11 +65,11 @@ func (a *agreement) add(table *routing.ClientTable, network netip.Prefix, want f
 	}
 }
 
-// TestCompare reports how well the built-in tables agree with any mmdb file:
+// TestCompare reports how well the built-in table agrees with any mmdb file:
 //
 //	go test ./routing/geo -run 'TestCompare$' -v -compare /path/to/GeoLite2-City.mmdb
 //
-// It fails if the region table sends less than 90 % of the addresses in US states
+// It fails if the table sends less than 90 % of the addresses in US states
 // to the nearer of us-east-1 and us-west-2.
 func TestCompare(t *testing.T) {
 	if *compareWith == "" {
@@ -80,31 +80,29 @@ func TestCompare(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer db.Close()
-	reference := mustOpen(t, Options{BuiltIn: Countries, Databases: []string{*compareWith}})
+	reference := mustOpen(t, Options{Databases: []string{*compareWith}})
 	if d := reference.Databases()[0]; d.Error != "" {
 		t.Fatal(d.Error)
 	}
 	coasts := regionPlaces(t, "us-east-1", "us-west-2")
-	for _, builtIn := range []BuiltIn{Countries, Regions} {
-		table := mustTable(t, mustOpen(t, Options{BuiltIn: builtIn}), coasts, nil)
-		var ipv4, ipv6 agreement
-		for network := range db.Networks() {
-			p, family := network.Prefix(), &ipv6
-			if p.Addr().Is4() {
-				family = &ipv4
-			}
-			if want := reference.current.Load().find(p.Addr()); want.geo != "" && want.geoFrom != builtInSource {
-				family.add(table, p, want, coasts)
-			}
+	table := mustTable(t, mustOpen(t, Options{}), coasts, nil)
+	var ipv4, ipv6 agreement
+	for network := range db.Networks() {
+		p, family := network.Prefix(), &ipv6
+		if p.Addr().Is4() {
+			family = &ipv4
 		}
-		for name, a := range map[string]*agreement{"IPv4": &ipv4, "IPv6": &ipv6} {
-			if a.country.allNetworks == 0 {
-				continue
-			}
-			t.Logf("%s, %s:\nsame country:     %s\nsame US state:    %s\nnearer US region: %s", builtIn, name, &a.country, &a.state, &a.coast)
-			if builtIn == Regions && a.coast.addresses < 0.9*a.coast.allAddresses {
-				t.Errorf("%s: got the nearer US region for %s, want at least 90 %% of addresses", name, &a.coast)
-			}
+		if want := reference.current.Load().find(p.Addr()); want.geo != "" && want.geoFrom != builtInSource {
+			family.add(table, p, want, coasts)
+		}
+	}
+	for name, a := range map[string]*agreement{"IPv4": &ipv4, "IPv6": &ipv6} {
+		if a.country.allNetworks == 0 {
+			continue
+		}
+		t.Logf("%s:\nsame country:     %s\nsame US state:    %s\nnearer US region: %s", name, &a.country, &a.state, &a.coast)
+		if a.coast.addresses < 0.9*a.coast.allAddresses {
+			t.Errorf("%s: got the nearer US region for %s, want at least 90 %% of addresses", name, &a.coast)
 		}
 	}
 }

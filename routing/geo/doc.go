@@ -3,17 +3,15 @@
 //
 // Location data comes from these layers. Later ones take precedence:
 //
-//	built-in table          (regions.bin or country.bin, made by routing/geo/gen)
+//	built-in table          (regions.bin, made by routing/geo/gen)
 //	mmdb files              (MaxMind, DB-IP and IPinfo layouts, in the order given)
 //	special-purpose ranges  (private, reserved, Teredo: located by the resolver)
 //	6to4                    (2002::/16 repeats the data of IPv4, by /16)
 //	overrides by CIDR       (the operator's; the longest prefix wins)
 //
 // A table is built in because a first installation must work without a download.
-// The default, Regions, is DB-IP City Lite (CC BY 4.0) reduced to countries and,
-// in large countries, to states and coarse cells. Countries is the iptoasn table
-// (public domain) of earlier releases, for operators who are not ready to let
-// traffic move. Only one of them is read.
+// It is DB-IP City Lite (CC BY 4.0) reduced to countries and,
+// in large countries, to states and coarse cells.
 //
 // Open merges the layers into one map from address ranges (steps) to geolocation
 // records (facts). Table combines that map with measured latencies and ranks the

@@ -2,70 +2,32 @@ package geo
 
 import (
 	_ "embed"
-	"fmt"
 	"iter"
 
 	"meridian/routing"
 	"meridian/routing/geo/internal/compact"
 )
 
-//go:generate go run ./gen regions regions.bin
-//go:generate go run ./gen countries country.bin
+//go:generate go run ./gen regions.bin
 
+// regionTable has countries, the states of Australia, Canada and the United States, and approximate
+// coordinates within large countries.
+//
 //go:embed regions.bin
 var regionTable []byte
-
-//go:embed country.bin
-var countryTable []byte
-
-// BuiltIn names one of the location tables that are embedded in the program.
-// The zero value means Regions.
-type BuiltIn string
-
-// The built-in tables.
-const (
-	// Regions has countries, the states of Australia, Canada and the United
-	// States, and approximate coordinates within large countries.
-	Regions BuiltIn = "regions"
-	// Countries locates clients only by country. It preserves the DNS answers of releases that
-	// predate the Regions table.
-	// The country is the one in which a network's owner is registered, which need not be where its clients
-	// are.
-	Countries BuiltIn = "countries"
-)
 
 // builtInSource marks geolocation data that comes from the built-in table.
 const builtInSource source = 0
 
-// Origin describes the source of a built-in table.
+// Origin describes the source of the built-in table.
 type Origin = compact.Header
 
-// Origin returns the table's source, licence, build date and size.
-func (b BuiltIn) Origin() (Origin, error) {
-	file, err := b.file()
-	if err != nil {
-		return Origin{}, err
-	}
-	return compact.ParseHeader(file)
-}
+// BuiltInOrigin returns the built-in table's source, licence, build date and size.
+func BuiltInOrigin() (Origin, error) { return compact.ParseHeader(regionTable) }
 
-func (b BuiltIn) file() ([]byte, error) {
-	switch b {
-	case Regions, "":
-		return regionTable, nil
-	case Countries:
-		return countryTable, nil
-	}
-	return nil, fmt.Errorf("geo: built-in table %q: must be %s or %s", string(b), Regions, Countries)
-}
-
-// layer decodes the built-in table into a map from addresses to geolocation records.
-func (b BuiltIn) layer() (*layer, error) {
-	file, err := b.file()
-	if err != nil {
-		return nil, err
-	}
-	t, err := compact.Decode(file)
+// builtInLayer decodes the built-in table into a map from addresses to geolocation records.
+func builtInLayer() (*layer, error) {
+	t, err := compact.Decode(regionTable)
 	if err != nil {
 		return nil, err
 	}

@@ -1,8 +1,6 @@
 package geo
 
 import (
-	"crypto/sha256"
-	"fmt"
 	"iter"
 	"net/netip"
 	"slices"
@@ -18,81 +16,45 @@ import (
 )
 
 func TestBuiltInOrigin(t *testing.T) {
-	tests := []struct {
-		table                  BuiltIn
-		source, licence, built string
-		maxRanges              int // every node decodes all of them at startup
-	}{
-		{"", "DB-IP City Lite", "CC-BY-4.0", "2026-06-05", 575_000},
-		{Regions, "DB-IP City Lite", "CC-BY-4.0", "2026-06-05", 575_000},
-		{Countries, "iptoasn.com", "PDDL-1.0", "2026-06-17", 270_000},
-	}
-	for _, tt := range tests {
-		got, err := tt.table.Origin()
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got.Source != tt.source || got.Licence != tt.licence || got.Built.Format(time.DateOnly) != tt.built || got.IPv4+got.IPv6 > tt.maxRanges {
-			t.Errorf("got %+v, want %+v", got, tt)
-		}
-	}
-	if size := len(regionTable) + len(countryTable); size > 3<<20 {
-		t.Errorf("size: got %d bytes, want at most 3 MiB", size)
-	}
-	if _, err := Open(Options{BuiltIn: "cities"}); err == nil || !strings.Contains(err.Error(), `"cities": must be regions or countries`) {
-		t.Errorf("unknown table: got error %v", err)
-	}
-}
-
-// TestBuiltInFilesAreValid checks what a node takes for granted when it decodes
-// a table.
-func TestBuiltInFilesAreValid(t *testing.T) {
-	for _, file := range [][]byte{regionTable, countryTable} {
-		table, err := compact.Decode(file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, a := range table.Areas {
-			code, err := routing.ParseGeoCode(a.Code)
-			if _, known := Country(code); err != nil || string(code) != a.Code || !known {
-				t.Errorf("area %v is not a country or a state: %v", a, err)
-			}
-			if err := (point{a.Point[0], a.Point[1]}).coordinates().Validate(); err != nil {
-				t.Errorf("area %v: %v", a, err)
-			}
-		}
-		for _, ranges := range []iter.Seq[compact.Range]{table.IPv4, table.IPv6} {
-			var previous compact.Range
-			for r := range ranges {
-				if r.Start <= previous.Start || r.Area == previous.Area || int(r.Area) > len(table.Areas) {
-					t.Fatalf("got range %v after %v", r, previous)
-				}
-				previous = r
-			}
-		}
-	}
-}
-
-// TestCountryTableIsUnchanged compares the country table with a checksum of the
-// one in release f9226ea9.
-func TestCountryTableIsUnchanged(t *testing.T) {
-	longtest.Mark(t)
-	table, err := compact.Decode(countryTable)
+	got, err := BuiltInOrigin()
 	if err != nil {
 		t.Fatal(err)
 	}
-	areas := append([]compact.Area{{}}, table.Areas...)
-	sum := sha256.New()
-	for _, ranges := range []iter.Seq[compact.Range]{table.IPv4, table.IPv6} {
-		for r := range ranges {
-			if areas[r.Area].Point != (compact.Point{}) {
-				t.Fatalf("got area %v, want no coordinates", areas[r.Area])
-			}
-			fmt.Fprintln(sum, r.Start, areas[r.Area].Code)
+	if got.Source != "DB-IP City Lite" || got.Licence != "CC-BY-4.0" || got.Built.Format(time.DateOnly) != "2026-06-05" {
+		t.Errorf("got %+v, want DB-IP City Lite of 2026-06-05 under CC-BY-4.0", got)
+	}
+	if ranges := got.IPv4 + got.IPv6; ranges > 575_000 { // every node decodes all of them at startup
+		t.Errorf("got %d ranges, want at most 575000", ranges)
+	}
+	if size := len(regionTable); size > 2<<20 {
+		t.Errorf("size: got %d bytes, want at most 2 MiB", size)
+	}
+}
+
+// TestBuiltInFileIsValid checks what a node takes for granted when it decodes
+// the table.
+func TestBuiltInFileIsValid(t *testing.T) {
+	table, err := compact.Decode(regionTable)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, a := range table.Areas {
+		code, err := routing.ParseGeoCode(a.Code)
+		if _, known := Country(code); err != nil || string(code) != a.Code || !known {
+			t.Errorf("area %v is not a country or a state: %v", a, err)
+		}
+		if err := (point{a.Point[0], a.Point[1]}).coordinates().Validate(); err != nil {
+			t.Errorf("area %v: %v", a, err)
 		}
 	}
-	if got, want := fmt.Sprintf("%x", sum.Sum(nil)), "262f475c1824992d822c8c798d149abfff5daf863c1281c417bac01aa5256bcf"; got != want {
-		t.Errorf("got checksum %s, want %s", got, want)
+	for _, ranges := range []iter.Seq[compact.Range]{table.IPv4, table.IPv6} {
+		var previous compact.Range
+		for r := range ranges {
+			if r.Start <= previous.Start || r.Area == previous.Area || int(r.Area) > len(table.Areas) {
+				t.Fatalf("got range %v after %v", r, previous)
+			}
+			previous = r
+		}
 	}
 }
 
@@ -201,15 +163,10 @@ func TestDatabaseOverRegionTable(t *testing.T) {
 	}
 }
 
+// TestEmbeddedKnowsAddresses looks up well-known addresses, and ignores their states.
 func TestEmbeddedKnowsAddresses(t *testing.T) {
 	longtest.Mark(t)
-	for _, builtIn := range []BuiltIn{Regions, Countries} {
-		t.Run(string(builtIn), func(t *testing.T) { checkCountries(t, mustOpen(t, Options{BuiltIn: builtIn})) })
-	}
-}
-
-// checkCountries looks up well-known addresses, and ignores their states.
-func checkCountries(t *testing.T, s *Source) {
+	s := mustOpen(t, Options{})
 	country := func(code routing.GeoCode) string {
 		name, _, _ := strings.Cut(string(code), "-")
 		return name

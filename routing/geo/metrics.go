@@ -16,7 +16,7 @@ type metrics struct {
 }
 
 // newMetrics creates the metrics, and registers them if r is not nil.
-func newMetrics(s *Source, builtIn BuiltIn, r prometheus.Registerer) (*metrics, error) {
+func newMetrics(s *Source, r prometheus.Registerer) (*metrics, error) {
 	m := &metrics{
 		loads: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "meridian_geo_db_loads_total", Help: "Number of geo database reads, by result (loaded, unchanged or error).",
@@ -31,7 +31,7 @@ func newMetrics(s *Source, builtIn BuiltIn, r prometheus.Registerer) (*metrics, 
 		return m, nil
 	}
 	var errs []error
-	for _, c := range []prometheus.Collector{m.loads, m.blocks, m.classes, m.grid, newAgeCollector(s, builtIn)} {
+	for _, c := range []prometheus.Collector{m.loads, m.blocks, m.classes, m.grid, newAgeCollector(s)} {
 		errs = append(errs, r.Register(c))
 	}
 	return m, errors.Join(errs...)
@@ -51,13 +51,12 @@ func (m *metrics) setTable(blocks, classes int, degrees float64) {
 
 // ageCollector calculates the age of each database when metrics are read.
 type ageCollector struct {
-	source  *Source
-	builtIn BuiltIn
-	desc    *prometheus.Desc
+	source *Source
+	desc   *prometheus.Desc
 }
 
-func newAgeCollector(s *Source, builtIn BuiltIn) *ageCollector {
-	return &ageCollector{s, builtIn, prometheus.NewDesc("meridian_geo_db_age_seconds",
+func newAgeCollector(s *Source) *ageCollector {
+	return &ageCollector{s, prometheus.NewDesc("meridian_geo_db_age_seconds",
 		"Time since the loaded database was built.", []string{"database"}, nil)}
 }
 
@@ -71,7 +70,7 @@ func (a *ageCollector) Collect(ch chan<- prometheus.Metric) {
 			ch <- prometheus.MustNewConstMetric(a.desc, prometheus.GaugeValue, time.Since(built).Seconds(), name)
 		}
 	}
-	if origin, err := a.builtIn.Origin(); err == nil {
+	if origin, err := BuiltInOrigin(); err == nil {
 		observe(sourceEmbedded, origin.Built)
 	}
 	for _, d := range a.source.Databases() {

@@ -136,7 +136,7 @@ func TestStatesByName(t *testing.T) {
 		networks = append(networks, network{fmt.Sprintf("11.0.%d.0/24", i), record})
 	}
 	file := write(t, t.TempDir(), "lite.mmdb", mmdb(t, "DBIP-City-Lite", time.Now(), networks...))
-	s := mustOpen(t, Options{BuiltIn: Countries, Databases: []string{file}}) // so that states come from the file only
+	s := mustOpen(t, Options{Databases: []string{file}})
 	for i, tt := range tests {
 		if got := s.Describe(addr(fmt.Sprintf("11.0.%d.1", i))).Geo; string(got) != tt.want {
 			t.Errorf("%s in %s: got %s, want %s", tt.name, tt.country, got, tt.want)

@@ -22,8 +22,6 @@ const maxDatabases = 16
 
 // Options are the parameters of Open.
 type Options struct {
-	// BuiltIn selects the embedded table that locates addresses not covered by any database.
-	BuiltIn BuiltIn
 	// Databases lists the paths of mmdb files. If several cover an address, the last one takes
 	// precedence.
 	Databases []string
@@ -116,11 +114,11 @@ func Open(o Options) (*Source, error) {
 	if s.overrides, err = overrideLayer(o.Overrides, source(len(s.names)-1)); err != nil {
 		return nil, err
 	}
-	if s.embedded, err = o.BuiltIn.layer(); err != nil {
+	if s.embedded, err = builtInLayer(); err != nil {
 		return nil, err
 	}
 	s.databases.Store(&slots)
-	if s.metrics, err = newMetrics(s, o.BuiltIn, o.Registerer); err != nil {
+	if s.metrics, err = newMetrics(s, o.Registerer); err != nil {
 		return nil, fmt.Errorf("geo: registering metrics: %w", err)
 	}
 	// Errors are logged, and reported by Databases.

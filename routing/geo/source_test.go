@@ -158,7 +158,7 @@ func TestDatabasesFollowTheData(t *testing.T) {
 	inCountry := func(country string) []byte {
 		return mmdb(t, "GeoLite2-City", time.Now(), network{"11.0.0.0/24", maxMind(country, "", nil)})
 	}
-	s := mustOpen(t, Options{BuiltIn: Countries, Databases: []string{write(t, dir, "geo.mmdb", inCountry("DE"))}})
+	s := mustOpen(t, Options{Databases: []string{write(t, dir, "geo.mmdb", inCountry("DE"))}})
 	old := s.Databases()[0].SHA256
 	write(t, dir, "geo.mmdb", inCountry("FR"))
 	reloaded := make(chan error, 1)

@@ -301,7 +301,7 @@ func checkClasses(t *rapid.T, classes []routing.ClassInfo) {
 func TestEmbeddedTableMatchesSource(t *testing.T) {
 	longtest.Mark(t)
 	s := mustOpen(t, Options{})
-	l, err := Regions.layer()
+	l, err := builtInLayer()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -57,13 +57,6 @@ func (l *Log) lock() {
 	}
 }
 
-// Resize changes the size limit, which the next Maintain applies.
-func (l *Log) Resize(maxBytes int64) {
-	l.lock()
-	defer l.mu.Unlock()
-	l.maxBytes = maxBytes
-}
-
 // Size returns the disk space in use, in bytes.
 func (l *Log) Size() int64 {
 	l.lock()

@@ -72,7 +72,7 @@ func TestAuditCopyIsNotReplaced(t *testing.T) {
 	}
 }
 
-func TestAuditCopiesUseFreeSpace(t *testing.T) {
+func TestAuditCopiesHaveTheirOwnSpace(t *testing.T) {
 	s := newNode("a", t.TempDir()).store
 	for i := range 200 {
 		for _, name := range []Stream{Events, Audit} {
@@ -82,24 +82,9 @@ func TestAuditCopiesUseFreeSpace(t *testing.T) {
 		}
 	}
 	s.Flush(t.Context())
-	s.maintain(s.streams[Events], time.Now())
-	s.maintain(s.streams[Audit], time.Now())
-	events, audit, limit := s.Log(Events).Size(), s.Log(Audit).Size(), s.opts.MaxBytes
-	if events < limit/8 || audit < limit/2 || events+audit > limit {
-		t.Errorf("got %d bytes of events and %d of copies, want them to share %d", events, audit, limit)
-	}
-}
-
-func TestFullHistoryLeavesRoomForAuditCopies(t *testing.T) {
-	s := newNode("a", t.TempDir()).store
-	for _, st := range s.streams {
-		st.size.Store(st.limits.bytes)
-	}
-	var total int64
-	for _, st := range s.streams {
-		total += s.maxBytes(st)
-	}
-	if audit := s.maxBytes(s.streams[Audit]); audit < s.opts.MaxBytes/20 || total > s.opts.MaxBytes {
-		t.Errorf("got %d of %d bytes for the copies, want a twentieth of at most %d", audit, total, s.opts.MaxBytes)
+	s.Maintain(time.Now())
+	events, audit, limit := s.Log(Events).Size(), s.Log(Audit).Size(), s.opts.AuditBytes
+	if events < s.opts.MaxBytes/8 || audit < limit*3/4 || audit > limit {
+		t.Errorf("got %d bytes of events and %d of copies, want up to %d of copies, and the events kept", events, audit, limit)
 	}
 }

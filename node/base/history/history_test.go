@@ -45,7 +45,10 @@ func (n *testNode) CallAlive(ctx context.Context, to cluster.NodeID, method stri
 }
 
 func newNode(name, dir string) *testNode {
-	s := New(Options{Node: name, Dir: dir, MaxBytes: 1 << 20, Retention: 72 * time.Hour, Clustered: true, Logger: slog.New(slog.DiscardHandler)})
+	s := New(Options{
+		Node: name, Dir: dir, MaxBytes: 1 << 20, AuditBytes: 1 << 20, Retention: 72 * time.Hour,
+		Clustered: true, Logger: slog.New(slog.DiscardHandler),
+	})
 	s.Start()
 	n := &testNode{Mux: rpc.Mux{}}
 	n.Replicator = NewReplicator(s, n)

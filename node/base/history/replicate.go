@@ -374,7 +374,7 @@ func (r *Replicator) fetch(ctx context.Context, peer cluster.NodeID, st *stream,
 		if err := st.log.Write(c); err != nil { // another node may have an intact copy
 			r.store.opts.Logger.Warn("history segment not copied", "peer", r.peers.NameOf(peer), "stream", string(st.name), "error", err)
 		}
-		r.store.maintain(st, began)
+		st.maintain(began)
 		if paced {
 			backoff.Sleep(ctx.Done(), min(lifecycle.Cooldown(time.Since(began)), time.Second))
 		}

@@ -1,7 +1,6 @@
 package history
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -48,7 +47,7 @@ func streams(o Options) map[Stream]streamLimits {
 	return map[Stream]streamLimits{
 		Events: share(20, 20_000), Routing: share(20, 256), Latency: share(15, 4),
 		Traffic: share(20, 16), TrafficSummary: share(25, 16),
-		Audit: {cmp.Or(o.AuditBytes, o.MaxBytes), max(o.Retention, minAuditRetention), 10_000},
+		Audit: {o.AuditBytes, max(o.Retention, minAuditRetention), 10_000},
 	}
 }
 
@@ -72,7 +71,7 @@ type Options struct {
 	Clustered bool // keep new records for a Replicator
 	Logger    *slog.Logger
 
-	// AuditBytes is additional space for the Audit stream. If it is 0, that stream shares MaxBytes.
+	// AuditBytes is the space for the Audit stream, in addition to MaxBytes.
 	AuditBytes int64
 
 	Random random.Source // may be nil
@@ -141,7 +140,7 @@ func (s *Store) Log(name Stream) *segmentlog.Log { return s.streams[name].log }
 // Horizon returns the time up to which a stream's limits may have deleted records. It waits for the disk.
 func (s *Store) Horizon(name Stream, now time.Time) time.Time {
 	st := s.streams[name]
-	if st.log.Size() < s.maxBytes(st)/10*9 {
+	if st.log.Size() < st.limits.bytes/10*9 {
 		return now.Add(-st.limits.retention)
 	}
 	oldest := now.UnixMicro()
@@ -259,7 +258,7 @@ func (s *Store) write(e entry) error {
 		s.setFailure(st, nil)
 	}
 	if first {
-		s.maintain(st, e.at)
+		st.maintain(e.at)
 	}
 	return err
 }
@@ -306,35 +305,15 @@ func (s *Store) setFailure(st *stream, err error) {
 // called every few seconds.
 func (s *Store) Maintain(now time.Time) {
 	for _, st := range s.streams {
-		s.maintain(st, now)
+		st.maintain(now)
 		if s.failureOf(st) != nil && st.log.Writable() {
 			s.setFailure(st, nil)
 		}
 	}
 }
 
-func (s *Store) maintain(st *stream, now time.Time) {
-	limit := s.maxBytes(st)
-	st.log.Resize(limit)
+func (st *stream) maintain(now time.Time) {
 	authors := int64(max(1, st.log.Maintain(now)))
-	st.segmentSize.Store(min(max(limit/8/authors, minSegmentSize), maxSegmentSize))
+	st.segmentSize.Store(min(max(st.limits.bytes/8/authors, minSegmentSize), maxSegmentSize))
 	st.size.Store(st.log.Size())
-}
-
-// maxBytes returns the current size limit of a stream. Without space of its own, the Audit stream gets what the
-// others leave free, but at least a twentieth of the total. Traffic makes room for that, because it has a summary.
-func (s *Store) maxBytes(st *stream) int64 {
-	if s.opts.AuditBytes > 0 || st.name != Audit && st.name != Traffic {
-		return st.limits.bytes
-	}
-	free, reserved := s.opts.MaxBytes, s.opts.MaxBytes/20
-	for name, other := range s.streams {
-		if other != st && name != Audit {
-			free -= other.size.Load()
-		}
-	}
-	if st.name == Audit {
-		return max(free, reserved)
-	}
-	return min(st.limits.bytes, free-min(reserved, s.streams[Audit].size.Load()))
 }

@@ -33,7 +33,7 @@ func TestGeoCacheOfANode(t *testing.T) {
 	w.write(t, "geo.mmdb", file.String())
 	useDatabase := func(o *node.Options) {
 		o.Test.Atlas = snapshot.OpenAtlas
-		o.Config.Geo.Databases, o.Config.Geo.BuiltIn = []string{w.path("geo.mmdb")}, geo.Countries
+		o.Config.Geo.Databases = []string{w.path("geo.mmdb")}
 	}
 
 	o := w.options(t)
@@ -70,15 +70,21 @@ func TestGeoCacheOfANode(t *testing.T) {
 // TestNeverChosenIsReported checks that a standby location fails neither check nor
 // status.
 func TestNeverChosenIsReported(t *testing.T) {
-	w := newNodeDir(t, head+`profiles:
+	w := newNodeDir(t, head+`locations:
+  - {name: north, latitude: -43, longitude: -130}
+  - {name: inner, latitude: -45, longitude: -130}
+  - {name: west, latitude: -47, longitude: -133}
+  - {name: east, latitude: -47, longitude: -127}
+profiles:
   - name: shop
     endpoints:
-      - {name: east, target: 192.0.2.1, endpointLocation: us-east-1, alwaysServe: Enabled}
-      - {name: west, target: 192.0.2.2, endpointLocation: us-west-2, alwaysServe: Enabled}
+      - {name: north, target: 192.0.2.1, endpointLocation: north, alwaysServe: Enabled}
+      - {name: inner, target: 192.0.2.2, endpointLocation: inner, alwaysServe: Enabled}
+      - {name: west, target: 192.0.2.3, endpointLocation: west, alwaysServe: Enabled}
+      - {name: east, target: 192.0.2.4, endpointLocation: east, alwaysServe: Enabled}
 `)
-	const want = "location us-west-2 is never chosen by profile shop"
+	const want = "location inner is never chosen by profile shop"
 	c := w.config(t)
-	c.Geo.BuiltIn = geo.Countries
 	if got := checkWarnings(t, w, c); len(got) != 1 || !strings.Contains(got[0].Message, want) {
 		t.Errorf("check: got %v, want a warning that %s", got, want)
 	}

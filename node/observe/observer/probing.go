@@ -66,7 +66,7 @@ func (ob *Observer) OpenProber(r *resolver.Resolver, unresolvable func(healthpro
 	})
 	ob.prober, err = healthprobe.New(healthprobe.Options{
 		Node: o.Node, Location: o.Location, References: references, RequireReference: o.Config.RequireReference,
-		LastQueries: o.LastQueries, LastConnections: o.LastConnections, LimitFastProbes: o.Config.LimitFastProbes,
+		LastQueries: o.LastQueries, LastConnections: o.LastConnections,
 		Concurrency:     healthprobe.ConcurrencyFor(fdlimit.Get()),
 		Prober:          outageProber{real: &healthprobe.SharingProber{NetProber: ob.Network}, outageOf: ob.outageOf},
 		ReferenceProber: healthprobe.NetReferenceProber{Resolver: names, Dialer: o.Dialer},

@@ -47,7 +47,6 @@ func (vw *Views) clusterProblems(l *snapshot.Live) []api.Problem {
 	}
 	if vw.o.Peers.Cluster() != nil {
 		vw.memberProblems(add)
-		geoTableProblem(vw.o.Registry.Registered(), add)
 		if _, known := vw.o.Registry.Directory().Node(intent.NodeID(vw.o.Peers.ID())); !known {
 			add(catalogue.Forgotten, "node/"+vw.o.Self.Name,
 				"the other nodes ignore this node because it was forgotten or another node has the same name. If it replaces a lost node, it is admitted as soon as that node is found to be unreachable. Otherwise, restart it with an empty data directory or a different name")

@@ -27,8 +27,8 @@ import (
 func (s *Server) openProbes() (err error) {
 	s.probes, err = healthprobe.New(healthprobe.Options{
 		Node: s.opts.Node, Location: s.opts.Location, Logger: s.opts.Logger.With("component", "backend probes"),
-		Concurrency: healthprobe.ConcurrencyFor(fdlimit.Get()), LimitFastProbes: s.opts.LimitFastProbes,
-		Prober: backendProber{s}, Changed: s.healthChanged, Notify: func(healthprobe.Row) {
+		Concurrency: healthprobe.ConcurrencyFor(fdlimit.Get()),
+		Prober:      backendProber{s}, Changed: s.healthChanged, Notify: func(healthprobe.Row) {
 			s.FollowProbes()
 			s.scheduleReport()
 		},

@@ -56,7 +56,6 @@ type Options struct {
 	Dialer        upstream.Dialer  // connects to backends; nil means the host's network
 	// AvailableMemory is how many bytes the process may use, or 0 if that is unknown.
 	AvailableMemory uint64
-	LimitFastProbes bool // see healthprobe.Options
 
 	Live        func() *snapshot.Live
 	Peers       members.View // may be nil

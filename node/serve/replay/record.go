@@ -53,10 +53,11 @@ type planInputs struct {
 	Geo      geoIdentity    `json:"geo"`
 }
 
+// geoIdentity identifies the data that located clients. A replay with other data says so.
 type geoIdentity struct {
-	BuiltIn   geo.BuiltIn `json:"builtIn"`
-	Edition   string      `json:"edition"` // of the built-in table
-	Databases []string    `json:"databases,omitempty"`
+	BuiltIn   string   `json:"builtIn"` // regions, or countries in the records of earlier releases
+	Version   string   `json:"edition"` // of the built-in table
+	Databases []string `json:"databases,omitempty"`
 }
 
 // registration is a gateway that a node has registered.
@@ -86,8 +87,8 @@ func planInputsOf(in snapshot.DNSInputs, release string) *planInputs {
 }
 
 func geoIdentityOf(in snapshot.DNSInputs) geoIdentity {
-	origin, _ := in.BuiltIn.Origin() // the table has already been loaded
-	return geoIdentity{in.BuiltIn, fmt.Sprintf("%s/%d/%d", origin.Version, origin.IPv4, origin.IPv6), in.Databases}
+	origin, _ := geo.BuiltInOrigin() // the table has already been loaded
+	return geoIdentity{"regions", fmt.Sprintf("%s/%d/%d", origin.Version, origin.IPv4, origin.IPv6), in.Databases}
 }
 
 func (p *planInputs) version() intent.PlanVersion {
@@ -95,7 +96,7 @@ func (p *planInputs) version() intent.PlanVersion {
 }
 
 func (p *planInputs) dnsInputs() snapshot.DNSInputs {
-	out := snapshot.DNSInputs{Version: p.version(), BuiltIn: p.Geo.BuiltIn, Databases: p.Geo.Databases}
+	out := snapshot.DNSInputs{Version: p.version(), Databases: p.Geo.Databases}
 	for _, g := range p.Gateways {
 		out.Gateways = append(out.Gateways, configs.Gateway(g))
 	}

@@ -191,6 +191,7 @@ func TestResolve(t *testing.T) {
 		}
 	}
 	otherGeo := otherPlan(func(p *planInputs) { p.Geo.Databases = []string{"replaced"} })
+	countryTable := otherPlan(func(p *planInputs) { p.Geo.BuiltIn = "countries" })
 	noLatency := write(`{"server":{"status":"answering","latency":"gone"}}`)
 	text := func(_ *fixture, b *server) {
 		l := *b.live
@@ -269,6 +270,7 @@ func TestResolve(t *testing.T) {
 		{"other release", "standby A", `it ran release "v0"`, otherPlan(func(p *planInputs) { p.Release = "v0" })},
 		{"no document", "standby A", "[b] unknown [no reachable node has", otherPlan(func(p *planInputs) { p.Hash = "gone" })},
 		{"geo matters", "loose A", "does not have the geo data", otherGeo},
+		{"country table of an earlier release", "loose A", "does not have the geo data", countryTable},
 		{"geo is irrelevant", "standby A", standby, otherGeo},
 		{"latency matters", "alias A", "ranked by distance", noLatency},
 		{"latency is irrelevant", "standby A", standby, noLatency},

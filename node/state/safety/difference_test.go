@@ -97,7 +97,7 @@ func TestSingularMessages(t *testing.T) {
 
 // TestRepresentatives checks that each client class is represented by one of its own clients.
 func TestRepresentatives(t *testing.T) {
-	g := compileOnWorld(t, geo.Regions, nil, shares, nil)
+	g := compileOnWorld(t, nil, shares, nil)
 	table := g.Structure.Clients()
 	clients := representatives(g.ComparedGroups(table, table))
 	if len(clients) != min(table.Classes(), maxGroups) || len(clients) < 100 {

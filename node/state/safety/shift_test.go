@@ -12,7 +12,6 @@ import (
 	"meridian/node/nodetest"
 	"meridian/node/state/snapshot"
 	"meridian/routing"
-	"meridian/routing/geo"
 	"meridian/routing/geo/rtt"
 )
 
@@ -26,33 +25,26 @@ locations:
   - {name: Japan East, gateways: [{name: j1, addresses: [192.0.2.60]}]}
 `
 
-// compileOnWorld compiles a document with a built-in table and a learned table.
-func compileOnWorld(t *testing.T, builtIn geo.BuiltIn, learned *rtt.Table, text string, prev *snapshot.Generation) *snapshot.Generation {
+// compileOnWorld compiles a document with the built-in table and a learned table.
+func compileOnWorld(t *testing.T, learned *rtt.Table, text string, prev *snapshot.Generation) *snapshot.Generation {
 	t.Helper()
 	c := &snapshot.Compiler{
-		Atlas: func(o geo.Options) (snapshot.Atlas, error) {
-			o.BuiltIn = builtIn
-			return snapshot.OpenAtlas(o)
-		},
-		Log: slog.New(slog.DiscardHandler), Learned: func() *rtt.Table { return learned },
+		Atlas: snapshot.OpenAtlas,
+		Log:   slog.New(slog.DiscardHandler), Learned: func() *rtt.Table { return learned },
 	}
 	b := must[*configs.Bundle](t)(configs.NewBundle("service.yaml", []byte(text), nil))
 	return must[*snapshot.Generation](t)(c.Compile(b, "service.yaml", intent.PlanVersion{Term: 1, Seq: 1}, prev))
 }
 
-// TestShiftDoesNotDependOnTheTable disables a location with both built-in tables. The
-// many groups of the United States must not outweigh the other countries.
-func TestShiftDoesNotDependOnTheTable(t *testing.T) {
+// TestShiftWeighsCountries disables the only location in Europe. The many groups of the
+// United States must not outweigh the other countries.
+func TestShiftWeighsCountries(t *testing.T) {
 	longtest.Mark(t)
-	shift := func(builtIn geo.BuiltIn) float64 {
-		before := served(t, compileOnWorld(t, builtIn, nil, coasts, nil))
-		text := strings.Replace(coasts, "West Europe,", "West Europe, disableGateway: true,", 1)
-		after := served(t, compileOnWorld(t, builtIn, nil, text, before.Generation))
-		return Shift(before, after.Snapshot, after.Generation)
-	}
-	countries, regions := shift(geo.Countries), shift(geo.Regions)
-	if countries < 40 || regions < countries-3 || regions > countries+3 {
-		t.Errorf("got %.1f %% with the country table and %.1f %% with the region table, want about the same, above 40 %%", countries, regions)
+	before := served(t, compileOnWorld(t, nil, coasts, nil))
+	text := strings.Replace(coasts, "West Europe,", "West Europe, disableGateway: true,", 1)
+	after := served(t, compileOnWorld(t, nil, text, before.Generation))
+	if got := Shift(before, after.Snapshot, after.Generation); got < 40 || got > 50 {
+		t.Errorf("got a shift of %.1f %%, want between 40 and 50", got)
 	}
 }
 
@@ -63,12 +55,12 @@ func TestDifferenceOfOneNetwork(t *testing.T) {
 	learned := rtt.NewTable([]rtt.Entry{{
 		Scope: rtt.Scope{Network: netip.MustParsePrefix("194.25.7.0/24")}, Prefer: []routing.LocationName{"eastus"},
 	}})
-	observing := served(t, compileOnWorld(t, geo.Countries, learned, coasts, nil))
+	observing := served(t, compileOnWorld(t, learned, coasts, nil))
 	for name, section := range map[string]string{
 		"override": "geo: {overrides: [{cidr: 194.25.7.0/24, code: JP}]}",
 		"learned":  "geo: {learn: apply}",
 	} {
-		moved := served(t, compileOnWorld(t, geo.Countries, learned, coasts+section, observing.Generation))
+		moved := served(t, compileOnWorld(t, learned, coasts+section, observing.Generation))
 		for direction, sides := range map[string][2]*snapshot.Live{"added": {observing, moved}, "removed": {moved, observing}} {
 			before, after := sides[0], sides[1]
 			if d := Compare(before, after.Generation); !strings.Contains(d.Text, "contoso: 194.25.7.0/24") {

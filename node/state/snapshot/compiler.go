@@ -185,7 +185,6 @@ func (c *Compiler) open(g, prev *Generation) (*geoSource, error) {
 	s := &geoSource{overrides: overrides, Registry: prometheus.NewRegistry()}
 	o := geo.Options{Databases: c.Databases, Overrides: overrides, Logger: c.Log, Registerer: s.Registry, Changed: c.Changed}
 	if c.Node != nil {
-		o.BuiltIn, s.builtIn = c.Node.Geo.BuiltIn, c.Node.Geo.BuiltIn
 		o.CacheDir, o.CacheReadOnly = geo.CacheDir(c.Node.DataDir), c.ReadOnly
 	}
 	var err error

@@ -48,7 +48,6 @@ type Generation struct {
 // its metrics disappear when it is replaced.
 type geoSource struct {
 	Atlas
-	builtIn   geo.BuiltIn
 	overrides []geo.Override
 	Registry  *prometheus.Registry
 	groups    groupCache

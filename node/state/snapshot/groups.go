@@ -2,6 +2,7 @@ package snapshot
 
 import (
 	"slices"
+	"strings"
 	"sync"
 	"weak"
 
@@ -61,4 +62,10 @@ func comparedGroups(before, after *routing.ClientTable) []ComparedGroup {
 		out[byClass[is][i]].Networks += networks
 	})
 	return out
+}
+
+// countryOf returns the country of a state, or the code of a country itself.
+func countryOf(code routing.GeoCode) string {
+	country, _, _ := strings.Cut(string(code), "-")
+	return country
 }

@@ -5,17 +5,14 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 
 	"meridian/admin/api"
 	"meridian/configs/yamldoc"
 	"meridian/routing"
-	"meridian/routing/geo"
 )
 
 // NeverChosen is a location that a Performance profile ranks first for no client,
-// although the document enables it. With the country table, it may also be one that
-// only clients in other countries choose.
+// although the document enables it.
 // It gets only failover traffic and a share of the clients whose position is unknown. `meridian status` takes
 // learned latency into account, but `meridian check` does not, and includes a node's databases only if it is
 // given the node file.
@@ -28,14 +25,7 @@ type NeverChosen struct {
 	endpoint int               // its position in that profile
 	others   int               // the number of further such profiles
 	instead  routing.LocationID
-	among    clientGroup
-}
-
-// clientGroup selects the clients whose choices are examined. The zero value selects
-// all of them.
-type clientGroup struct {
-	private bool   // only those in private networks
-	country string // only those in this country
+	private  bool // only clients in private networks were examined
 }
 
 // candidate is an enabled endpoint of a Performance profile.
@@ -47,17 +37,18 @@ type candidate struct {
 // choiceFinder finds out which locations are some client's first choice.
 type choiceFinder struct {
 	*Generation
-	classes map[clientGroup][]routing.ClassID      // those that have addresses
+	classes map[bool][]routing.ClassID             // see classesWithAddresses
 	chosen  map[string]map[routing.LocationID]bool // by set of candidates; many profiles have the same
 	reach   map[routing.ProfileName]reach
-	homes   map[routing.LocationID]string
 }
 
 // findNeverChosen examines every profile on its own, because a nested profile can
 // also be queried by its own name. A location is listed once, however many profiles
 // never choose it.
 func (g *Generation) findNeverChosen() []NeverChosen {
-	f := choiceFinder{g, map[clientGroup][]routing.ClassID{}, map[string]map[routing.LocationID]bool{}, map[routing.ProfileName]reach{}, map[routing.LocationID]string{}}
+	f := choiceFinder{
+		g, map[bool][]routing.ClassID{}, map[string]map[routing.LocationID]bool{}, map[routing.ProfileName]reach{},
+	}
 	var out []NeverChosen
 	first := 0 // the EndpointID of the profile's first endpoint
 	for i := range g.Service.Plan.Profiles {
@@ -105,63 +96,29 @@ func (f *choiceFinder) examine(found []NeverChosen, profile routing.ProfileID, c
 	if len(candidates) < 2 {
 		return found
 	}
-	all := clientGroup{private: f.reachOf(f.Service.Plan.Profiles[profile].Name) == reachPrivate}
-	chosenByAll := f.firstChoices(candidates, all)
+	private := f.reachOf(f.Service.Plan.Profiles[profile].Name) == reachPrivate
+	chosen := f.firstChoices(candidates, private)
 	for _, c := range candidates {
-		among, chosen := all, chosenByAll
-		if chosen[c.location] && !all.private && f.Geo.builtIn == geo.Countries {
-			among = clientGroup{country: f.home(c.location)}
-			chosen = f.firstChoices(candidates, among)
-		}
 		if chosen[c.location] || len(chosen) == 0 { // with no first choice at all, clients are spread evenly
 			continue
 		}
-		if i := slices.IndexFunc(found, func(n NeverChosen) bool { return n.id == c.location && n.among == among }); i >= 0 {
+		if i := slices.IndexFunc(found, func(n NeverChosen) bool { return n.id == c.location && n.private == private }); i >= 0 {
 			found[i].others++
 			continue
 		}
 		found = append(found, NeverChosen{
 			Location: f.Service.Places[c.location].Name, id: c.location, profile: profile, endpoint: c.endpoint,
-			instead: f.nearestChosen(c.location, candidates, chosen), among: among,
+			instead: f.nearestChosen(c.location, candidates, chosen), private: private,
 		})
 	}
 	return found
 }
 
-// home returns the country of a location if that is one with states, and otherwise
-// "". Only the states give enough points to tell the country from coordinates.
-func (f *choiceFinder) home(location routing.LocationID) string {
-	country, done := f.homes[location]
-	if done {
-		return country
-	}
-	least := math.Inf(1)
-	for codes := []routing.GeoCode{routing.World}; len(codes) > 0; codes = codes[1:] {
-		codes = append(codes, routing.GeoChildren(codes[0])...)
-		if at, known := geo.Country(codes[0]); known {
-			if km := at.DistanceKm(*f.Service.Places[location].Coordinates); km < least {
-				country, least = countryOf(codes[0]), km
-			}
-		}
-	}
-	if len(routing.GeoChildren(routing.GeoCode(country))) == 0 {
-		country = ""
-	}
-	f.homes[location] = country
-	return country
-}
-
-// countryOf returns the country of a state, or the code of a country itself.
-func countryOf(code routing.GeoCode) string {
-	country, _, _ := strings.Cut(string(code), "-")
-	return country
-}
-
 // firstChoices returns the candidates that some class of clients ranks first, alone
 // or in a tie. Clients that rank none of them are spread evenly, and do not count.
-func (f *choiceFinder) firstChoices(candidates []candidate, among clientGroup) map[routing.LocationID]bool {
+func (f *choiceFinder) firstChoices(candidates []candidate, private bool) map[routing.LocationID]bool {
 	isCandidate := make([]bool, len(f.Service.Places))
-	key := fmt.Append(nil, among)
+	key := fmt.Append(nil, private)
 	for _, c := range candidates {
 		isCandidate[c.location] = true
 		key = append(key, byte(c.location>>8), byte(c.location))
@@ -171,7 +128,7 @@ func (f *choiceFinder) firstChoices(candidates []candidate, among clientGroup) m
 	}
 	chosen := map[routing.LocationID]bool{}
 	f.chosen[string(key)] = chosen
-	for _, class := range f.classesWithAddresses(among) {
+	for _, class := range f.classesWithAddresses(private) {
 		info := f.Structure.Clients().Info(class)
 		addFirstChoices(chosen, &info, isCandidate)
 		if len(chosen) == len(candidates) {
@@ -196,14 +153,14 @@ func addFirstChoices(chosen map[routing.LocationID]bool, info *routing.ClassInfo
 	}
 }
 
-// classesWithAddresses returns the classes that some client of a group has.
-func (f *choiceFinder) classesWithAddresses(among clientGroup) []routing.ClassID {
-	if out, done := f.classes[among]; done {
+// classesWithAddresses returns the classes that some client has, or only those of clients in private networks.
+func (f *choiceFinder) classesWithAddresses(private bool) []routing.ClassID {
+	if out, done := f.classes[private]; done {
 		return out
 	}
 	t := f.Structure.Clients()
 	used := make([]bool, t.Classes())
-	if among.private {
+	if private {
 		for _, network := range privateNetworks() {
 			for b := t.Find(network.Addr()); int(b) < t.Len() && t.Prefix(b).Overlaps(network); b++ {
 				used[t.Class(b)] = true
@@ -216,11 +173,11 @@ func (f *choiceFinder) classesWithAddresses(among clientGroup) []routing.ClassID
 	}
 	var out []routing.ClassID
 	for class := range used {
-		if used[class] && (among.country == "" || among.country == countryOf(t.Info(routing.ClassID(class)).Geo)) {
+		if used[class] {
 			out = append(out, routing.ClassID(class))
 		}
 	}
-	f.classes[among] = out
+	f.classes[private] = out
 	return out
 }
 
@@ -245,16 +202,10 @@ func (g *Generation) explainNeverChosen(n *NeverChosen) string {
 	name := func(id routing.LocationID) string {
 		return cmp.Or(plan.Locations[id].Display, string(plan.Locations[id].Name))
 	}
-	if n.among.country != "" {
-		return fmt.Sprintf("location %s is never chosen by %s for clients in %s, its own country. The country table places them all at one point, "+
-			"so they go to %s. To tell them apart, set geo.builtIn: regions in the node file", name(n.id), profiles, n.among.country, name(n.instead))
-	}
 	clients, remedy := "client", "send networks to it with geo.overrides or geo.latency"
 	switch {
-	case n.among.private:
+	case n.private:
 		clients = "private network"
-	case g.Geo.builtIn == geo.Countries:
-		remedy += ", or set geo.builtIn: regions in the node file"
 	case len(g.databases) == 0:
 		remedy += ", or add a city database to geo.databases in the node file"
 	}

@@ -13,7 +13,6 @@ import (
 	"meridian/configs/nodefile"
 	"meridian/internal/testing/longtest"
 	"meridian/routing"
-	"meridian/routing/geo"
 	"meridian/routing/geo/rtt"
 )
 
@@ -35,14 +34,13 @@ func between(name string, locations ...string) string {
 	return out
 }
 
-// compileWithTable compiles a document with a real built-in table. NET in it is
+// compileWithTable compiles a document with the real built-in table. NET in it is
 // replaced by network.
-func compileWithTable(t *testing.T, builtIn geo.BuiltIn, document, network, latency string, learned *rtt.Table) *Generation {
+func compileWithTable(t *testing.T, document, network, latency string, learned *rtt.Table) *Generation {
 	t.Helper()
 	text := head + strings.ReplaceAll(document, "NET", network)
 	b := must[*configs.Bundle](t)(configs.NewBundle("service.yaml", []byte(text), func(string) ([]byte, error) { return []byte(latency), nil }))
 	node := &nodefile.Node{DataDir: t.TempDir()}
-	node.Geo.BuiltIn = builtIn
 	c := &Compiler{Atlas: OpenAtlas, Node: node, Log: slog.New(slog.DiscardHandler), Learned: func() *rtt.Table { return learned }}
 	return must[*Generation](t)(c.Compile(b, "service.yaml", intent.PlanVersion{Term: 1, Seq: 1}, nil))
 }
@@ -57,7 +55,6 @@ func TestNeverChosen(t *testing.T) {
 	coasts := "profiles:\n" + between("shop", "us-east-1", "us-west-2")
 	for _, tt := range []struct {
 		name, document, network string
-		builtIn                 geo.BuiltIn
 		latency                 string
 		learned                 *rtt.Table
 		want                    string // a part of the only warning, or empty
@@ -86,17 +83,12 @@ func TestNeverChosen(t *testing.T) {
 			document: surrounded + gateways + between("a", "north", "east") + "geo: {overrides: [{cidr: 10.1.0.0/16, location: east}]}\n",
 			want:     "location north is never chosen by profile a, because every private network",
 		},
-		{name: "both coasts", document: coasts, builtIn: geo.Regions},
-		{name: "region table", document: surrounded, builtIn: geo.Regions, want: "or add a city database"},
-		{
-			name: "both coasts with the country table", document: coasts, builtIn: geo.Countries,
-			want: "location us-west-2 is never chosen by profile shop for clients in US, its own country",
-		},
-		{name: "two continents with the country table", document: "profiles:\n" + between("shop", "us-west-2", "eu-central-1", "eu-west-1"), builtIn: geo.Countries},
+		{name: "both coasts", document: coasts},
+		{name: "remedy without a database", document: surrounded, want: "or add a city database"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
-			g := compileWithTable(t, cmp.Or(tt.builtIn, geo.Countries), tt.document, cmp.Or(tt.network, public), tt.latency, tt.learned)
+			g := compileWithTable(t, tt.document, cmp.Or(tt.network, public), tt.latency, tt.learned)
 			var got []string
 			for _, w := range g.Service.Warnings {
 				if strings.Contains(w.Message, "never chosen") {
@@ -111,7 +103,7 @@ func TestNeverChosen(t *testing.T) {
 }
 
 func TestNeverChosenFollowsTheLearnedTable(t *testing.T) {
-	g := compileWithTable(t, geo.Countries, surrounded+"geo: {learn: apply}\n", "192.0.2", "", nil)
+	g := compileWithTable(t, surrounded+"geo: {learn: apply}\n", "192.0.2", "", nil)
 	learned := rtt.NewTable([]rtt.Entry{{Scope: rtt.Scope{Network: netip.MustParsePrefix("8.8.8.0/24")}, Prefer: []routing.LocationName{"inner"}}})
 	l := must[*Live](t)(served(t, g).WithLearned(learned))
 	if len(g.NeverChosen) != 1 || len(l.NeverChosen) != 0 {

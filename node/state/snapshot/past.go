@@ -1,14 +1,12 @@
 package snapshot
 
 import (
-	"cmp"
 	"crypto/rand"
 	"slices"
 
 	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/configs/nodefile"
-	"meridian/routing/geo"
 	"meridian/routing/geo/rtt"
 )
 
@@ -16,14 +14,13 @@ import (
 type DNSInputs struct {
 	Version   intent.PlanVersion
 	Gateways  []configs.Gateway // those that nodes have registered
-	BuiltIn   geo.BuiltIn
-	Databases []string   // checksums of the loaded geo databases
-	Learned   *rtt.Table // nil unless the plan routes by it
+	Databases []string          // checksums of the loaded geo databases
+	Learned   *rtt.Table        // nil unless the plan routes by it
 }
 
 // DNSInputs returns the inputs that g was compiled from.
 func (g *Generation) DNSInputs() DNSInputs {
-	in := DNSInputs{Version: g.Version, Gateways: g.registered, BuiltIn: cmp.Or(g.Geo.builtIn, geo.Regions), Learned: g.routes()}
+	in := DNSInputs{Version: g.Version, Gateways: g.registered, Learned: g.routes()}
 	for _, d := range g.databases {
 		if d.SHA256 != "" {
 			in.Databases = append(in.Databases, d.SHA256)
@@ -37,7 +34,7 @@ func (g *Generation) DNSInputs() DNSInputs {
 func (c *Compiler) CompilePast(b *configs.Bundle, in DNSInputs, active *Generation) (*Generation, error) {
 	past := &Compiler{
 		Atlas: c.Atlas, Log: c.Log, Learned: func() *rtt.Table { return in.Learned }, ReadOnly: true, past: true,
-		Node: &nodefile.Node{Geo: nodefile.Geo{BuiltIn: in.BuiltIn}},
+		Node: &nodefile.Node{},
 	}
 	if c.Node != nil {
 		past.Node.DataDir = c.Node.DataDir
@@ -52,7 +49,7 @@ func (c *Compiler) CompilePast(b *configs.Bundle, in DNSInputs, active *Generati
 			past.Databases = append(past.Databases, d.Path)
 		}
 	}
-	if in.BuiltIn != now.BuiltIn || !slices.Equal(in.Databases, now.Databases) {
+	if !slices.Equal(in.Databases, now.Databases) {
 		active = nil // its geo data cannot be reused
 	}
 	return past.Compile(b, "history", in.Version, active)

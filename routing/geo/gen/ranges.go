@@ -41,42 +41,6 @@ func push(ranges []compact.Range, start uint64, area uint16) []compact.Range {
 	return append(ranges, compact.Range{Start: start, Area: area})
 }
 
-// fillGaps assigns countries to unrouted address space, which makes the table a third smaller.
-//
-// A gap between two ranges of the same country gets that country, unless it is larger than a prefix
-// of length gapBits. Other gaps are filled only within prefixes of length holderBits, which a
-// registry assigns to a single holder.
-func fillGaps(ranges []compact.Range, gapBits, holderBits int) []compact.Range {
-	var out []compact.Range
-	for i, r := range ranges {
-		if r.Area != 0 || i == 0 || i+1 == len(ranges) {
-			out = push(out, r.Start, r.Area)
-			continue
-		}
-		before, next := ranges[i-1], ranges[i+1]
-		if before.Area == next.Area && next.Start-r.Start <= 1<<(64-gapBits) {
-			continue
-		}
-		out = fillGap(out, r.Start, next, 1<<(64-holderBits))
-	}
-	return out
-}
-
-// fillGap narrows the unrouted gap between start and next.Start. It extends the ranges on both
-// sides into the gap, up to the nearest address that is a multiple of block. The rest of the gap
-// gets no country.
-func fillGap(out []compact.Range, start uint64, next compact.Range, block uint64) []compact.Range {
-	first := (start + block - 1) &^ (block - 1)
-	last := next.Start &^ (block - 1)
-	if first >= next.Start {
-		return out
-	}
-	if first < last {
-		out = push(out, first, 0)
-	}
-	return push(out, last, next.Area)
-}
-
 // blockMerger joins networks into address ranges that consist of whole blocks, such as /24
 // networks. A block that spans several geographic areas is assigned to the area with the most
 // addresses in it.

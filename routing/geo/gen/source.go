@@ -15,12 +15,10 @@ import (
 	"meridian/routing/geo/internal/compact"
 )
 
-// source describes an npm package of geolocation databases (mmdb files). Its convert function
-// builds a table from those databases.
+// source describes an npm package of geolocation databases (mmdb files).
 type source struct {
-	header  compact.Header
-	files   []pinnedFile
-	convert func([]*maxminddb.Reader) (*table, error)
+	header compact.Header
+	files  []pinnedFile
 }
 
 // pinnedFile is a file of a package with its expected checksum.
@@ -72,15 +70,14 @@ func (s *source) generate(dir string) ([]byte, error) {
 		header.Built = time.Unix(int64(db.Metadata.BuildEpoch), 0).UTC()
 		databases = append(databases, db)
 	}
-	t, err := s.convert(databases)
+	t, err := convertRegions(databases)
 	if err != nil {
 		return nil, err
 	}
 	return compact.Encode(header, t.areas, t.ipv4, t.ipv6)
 }
 
-// record holds the fields read from a DB-IP or iptoasn database record. iptoasn provides only the
-// country.
+// record holds the fields read from a DB-IP database record.
 type record struct {
 	Country   string  `maxminddb:"country_code"`
 	State     string  `maxminddb:"state1"`
