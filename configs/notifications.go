@@ -39,7 +39,6 @@ type Notification struct {
 	Key       string                 // integration key for PagerDuty, or signing keys for a Webhook; may be empty
 	Events    []string               // never empty
 	Locations []routing.LocationName // nil means all locations
-	ByCause   bool                   // it gets one alert for each cause, instead of the problems
 }
 
 // notificationCompiler compiles the receivers of notifications.
@@ -55,7 +54,6 @@ func (c *notificationCompiler) compile() {
 	for i := range c.doc.Notifications {
 		d, p := &c.doc.Notifications[i], yamldoc.Top("notifications").Item(i)
 		out := Notification{Name: lower(d.Name), Type: d.Type, Events: d.Events}
-		out.ByCause = cmp.Or(d.GroupBy, "cause") == "cause"
 		c.uniqueLabel(out.Name, taken, i, p.Key("name"))
 		if d.Locations != nil {
 			out.Locations = slices.Sorted(maps.Keys(c.locations.allDeclared(d.Locations, p.Key("locations"))))

@@ -46,9 +46,6 @@ func TestNotifications(t *testing.T) {
 		{Name: "on-call", Type: "PagerDuty", URL: configs.DefaultPagerDuty, Key: "value of pagerduty-key", Events: []string{"verdicts", "problems"}},
 		{Name: "tickets", Type: "Webhook", URL: "https://tickets.example.com/meridian", Key: "value of tickets-key", Events: all},
 	}
-	for i := range want {
-		want[i].ByCause = true
-	}
 	if diff := cmp.Diff(want, service.Notifications); diff != "" || len(service.Warnings) > 0 {
 		t.Errorf("warnings %v, notifications (-want +got):\n%s", service.Warnings, diff)
 	}
@@ -63,6 +60,7 @@ func TestWrongNotifications(t *testing.T) {
 		"{name: a, type: PagerDuty}":                                           "the name of a secret that holds a PagerDuty Events API v2 integration key",
 		"{name: a, type: PagerDuty, secret: s, events: [orders]}":              "use verdicts (health status changes), problems, or both",
 		"{name: a, type: Webhook, secret: s}":                                  "url is required",
+		"{name: a, type: Slack, secret: s, groupBy: cause}":                    "groupBy: this key was removed and can be deleted",
 		"{name: a, type: Pager, secret: s}":                                    "Slack",
 		"{name: a, type: Slack, secret: s, events: [all]}":                     "verdicts",
 		"{name: a, type: Slack, secret: s, locations: [Mars]}":                 "Mars",

@@ -423,7 +423,6 @@ type NotificationDocument struct {
 	// Locations to send events for. Events that are not about a single location are always
 	// sent. Default: all locations.
 	Locations []string `json:"locations,omitempty" rule:"items=300,length=255"`
-	// How problems are combined into alerts. With cause, each cause in the status is one alert. With
-	// time, the problems that begin together are one alert. Default: cause.
-	GroupBy string `json:"groupBy,omitempty" rule:"enum=cause|time"`
+
+	_ struct{} `removed:"groupBy"`
 }

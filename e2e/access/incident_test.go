@@ -62,7 +62,7 @@ func startServicesCluster(t *testing.T) *servicesCluster {
 	}
 	hosttest.Write(t, c.Regions[0].Dir, "key", "integration")
 	c.Regions[0].Command(t, "secret", "set", "pager", "--file", c.Regions[0].Path("key"))
-	const receiver = "notifications: [{name: on-call, type: PagerDuty, url: %q, secret: pager, groupBy: cause}]\n"
+	const receiver = "notifications: [{name: on-call, type: PagerDuty, url: %q, secret: pager}]\n"
 	for _, r := range c.Regions {
 		hosttest.Write(t, r.Dir, "service.yaml", c.document()+fmt.Sprintf(receiver, pager.URL))
 	}

@@ -76,7 +76,7 @@ func TestFaultsAreFailuresThatARecoveryEnds(t *testing.T) {
 }
 
 func TestUnknownNames(t *testing.T) {
-	if p := ProblemOf("from_a_newer_node"); p.Scope != AnyNode || p.CommandFor("x") != "" || p.PlainAdvice() != "" {
+	if p := ProblemOf("from_a_newer_node"); p.Scope != AnyNode || p.PlainAdvice() != "" {
 		t.Errorf("got %+v, want neutral properties", p)
 	}
 	if e := EventOf("from_a_newer_node"); e.Type != Other || e.IsFault() || e.Ends("") {

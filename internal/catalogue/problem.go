@@ -53,9 +53,6 @@ type Problem struct {
 	FromSilence bool
 	Failover    bool // it says that a health status has changed, or has failed to
 
-	// Command investigates the problem, and Resolved announces its end. Both are optional. In
-	// them, %s stands for the name of the subject.
-	Command, Resolved string
 	// Advice gives the meaning and the action, in Markdown. Links are relative to docs/reference.
 	Advice string
 }
@@ -76,12 +73,6 @@ func ProblemOf(code string) Problem {
 	}
 	return Problem{Code: code, Severity: Warning}
 }
-
-// CommandFor returns the command that investigates the problem of a named subject, or "".
-func (p Problem) CommandFor(name string) string { return strings.Replace(p.Command, "%s", name, 1) }
-
-// ResolvedFor returns the text that announces the end of the problem of a named subject, or "".
-func (p Problem) ResolvedFor(name string) string { return strings.Replace(p.Resolved, "%s", name, 1) }
 
 // PlainAdvice returns the advice without the destinations of its links.
 func (p Problem) PlainAdvice() string {

@@ -1,19 +1,15 @@
 package catalogue
 
-const servedAgain = "clients of %s are being sent to healthy endpoints again"
-
 // problems declares every problem, in the order of the manual. It returns an array, so that a lookup
 // does not allocate.
 func problems() [problemCount]Problem {
 	return [...]Problem{
 		{
 			Code: ServingNothing, Severity: Critical, Kind: Answers, Failover: true,
-			Resolved: servedAgain,
-			Advice:   "Every endpoint of a profile is disabled or has no known address. Enable one that is up.",
+			Advice: "Every endpoint of a profile is disabled or has no known address. Enable one that is up.",
 		},
 		{
 			Code: ServingBestEffort, Severity: Critical, Kind: Answers, Failover: true,
-			Resolved: servedAgain,
 			Advice: "All enabled endpoints are down and are returned anyway. The text names any disabled endpoint " +
 				"that is up.",
 		},
@@ -24,7 +20,6 @@ func problems() [problemCount]Problem {
 		},
 		{
 			Code: SwitchedOff, Severity: Info, Kind: Answers,
-			Resolved: "%s is enabled again",
 			Advice: "An operator has disabled something. That is critical for the service's own profile, and a " +
 				"warning for another profile that still gets queries.",
 		},
@@ -108,12 +103,10 @@ func problems() [problemCount]Problem {
 
 		{
 			Code: LocationLost, Severity: Warning, Kind: Health, Failover: true,
-			Command: "meridian location list", Resolved: "%s is up again",
 			Advice: "No gateway of a location is up, so its clients are sent elsewhere.",
 		},
 		{
 			Code: TargetDown, Severity: Warning, Kind: Health, Failover: true,
-			Command: "meridian health probe %s", Resolved: "%s is up again",
 			Advice: "A target fails its probes or is held down. Run `meridian health probe TARGET`.",
 		},
 		{
@@ -308,7 +301,6 @@ func problems() [problemCount]Problem {
 
 		{
 			Code: ServiceFailing, Severity: Critical, Kind: Gateways,
-			Command: "meridian profile show %s", Resolved: "%s is no longer failing",
 			Advice: "The service's requests [have stopped succeeding](../operate/monitoring.md#failing-services), or it has no " +
 				"usable backend. If the text names a change, undo it. Otherwise check the backends and the access log.",
 		},

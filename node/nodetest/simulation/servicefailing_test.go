@@ -39,8 +39,7 @@ backends:
   - {name: nearest, type: Pool, pool: {services: [{id: app}]}}
 apis: [{name: default, path: /, backend: nearest}]
 notifications:
-  - {name: a, type: Slack, url: 'https://chat.test/cause', groupBy: cause, events: [problems]}
-  - {name: b, type: Slack, url: 'https://chat.test/time', groupBy: time, events: [problems]}
+  - {name: a, type: Slack, url: 'https://chat.test/in', events: [problems]}
 `
 
 const failingNodeFile = `node: {name: us, location: westus2, roles: [gateway], dataDir: data}
@@ -203,12 +202,12 @@ func (r *failingRig) testOutage(fault func(*failingRig), change string) {
 	if !strings.Contains(text, change) || change == "" && strings.Contains(text, api.AfterChange) {
 		r.t.Errorf("got %q, want the change %q", text, change)
 	}
-	if got := r.alerts.String(); strings.Count(got, text) != 2 {
-		r.t.Errorf("got the alerts\n%swant %q for each receiver", got, text)
+	if got := r.alerts.String(); strings.Count(got, text) != 1 {
+		r.t.Errorf("got the alerts\n%swant %q once", got, text)
 	}
 	r.repair()
 	r.request(35)
-	if got := r.alerts.String(); strings.Count(got, "\n") != 4 || strings.Count(got, "🟢") != 2 {
-		r.t.Errorf("got\n%swant one alert and one resolution for each receiver", got)
+	if got := r.alerts.String(); strings.Count(got, "\n") != 2 || strings.Count(got, "🟢") != 1 {
+		r.t.Errorf("got\n%swant one alert and one resolution", got)
 	}
 }

@@ -14,9 +14,9 @@ import (
 	"meridian/node/state/snapshot"
 )
 
-// This file serves the receivers that get one alert for each cause. Causes are announced like problems,
-// but the cause of a failure changes while its targets go down and come back one by one. So a new cause
-// waits until no more problems appear, and an alert stays open while problems that it covered remain.
+// This file groups problems into one alert for each cause. The cause of a failure changes while its
+// targets go down and come back one by one. So a new cause waits until no more problems appear, and an
+// alert stays open while problems that it covered remain.
 
 // causeTracker is the sender's memory of causes. It is not replicated, because a new sender finds the
 // open alerts by the IDs of their causes.
@@ -170,15 +170,18 @@ func (m *record) loweredCauses(s *observation) (out []Notice) {
 	return out
 }
 
-// describeCause completes the notice of a cause.
-// Its kind is the code of the main problem.
-func (p *problem) describeCause(n *Notice) {
-	n.Cause, n.Summary, n.Mixed = p.cause, shorten.To(withoutAdvice(p.summary), maxText), p.verdicts && p.others
-	n.Outages = p.outages
-	if n.Event = configs.AboutProblems; p.verdicts {
+// notice announces a cause. Its kind is the code of the main problem.
+func (p *problem) notice() Notice {
+	n := Notice{
+		Event: configs.AboutProblems, Kind: p.Code, State: begun, Severity: p.Severity,
+		Subject: p.Subject, Location: p.location, Cause: p.cause, Mixed: p.verdicts && p.others, Outages: p.outages,
+		Text: shorten.To(p.Text, maxText), Summary: shorten.To(withoutAdvice(p.summary), maxText),
+	}
+	if p.verdicts {
 		n.Event = configs.AboutVerdicts
 	}
-	if n.Next != "" {
+	if !strings.Contains(p.Text, "meridian ") { // otherwise the text suggests a command
 		n.Next = "meridian status"
 	}
+	return n
 }

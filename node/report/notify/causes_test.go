@@ -33,10 +33,22 @@ func groupByPrefix(_ *snapshot.Live, problems []api.Problem) (out []api.Cause) {
 	return out
 }
 
+// oneCauseEach gives each problem its own cause.
+func oneCauseEach(_ *snapshot.Live, problems []api.Problem) (out []api.Cause) {
+	for i, p := range problems {
+		id := api.CauseID(api.CauseOther, p.Code+"/"+p.Subject)
+		problems[i].Cause = id
+		out = append(out, api.Cause{
+			ID: id, Severity: p.Severity, Code: p.Code, Subject: p.Subject, Text: p.Text, Summary: p.Text,
+		})
+	}
+	return out
+}
+
 // alertsByCause returns the PagerDuty events for the targets that are down in each second.
 func alertsByCause(seconds int, down func(second int) []string) (events []string) {
 	n := &Notifier{opts: Options{Timing: DefaultTiming(), Causes: groupByPrefix}}
-	to := &configs.Notification{Type: configs.PagerDuty, Events: []string{configs.AboutVerdicts}, ByCause: true}
+	to := &configs.Notification{Type: configs.PagerDuty, Events: []string{configs.AboutVerdicts}}
 	m, start, names := &record{}, time.Now(), map[string]string{}
 	m.start(&observation{now: start})
 	for second := range seconds {
@@ -44,7 +56,7 @@ func alertsByCause(seconds int, down func(second int) []string) (events []string
 		for _, name := range down(second) {
 			s.problems = append(s.problems, problem{Problem: api.NewProblem(catalogue.TargetDown, name, "down")})
 		}
-		s.problems = append(s.problems, n.causesOf(nil, s, m.Open)...)
+		s.problems = n.causesOf(nil, s, m.Open)
 		message := &Message{ID: fmt.Sprint(second), Notices: m.compare(s, fmt.Sprint(second))}
 		for _, event := range alertsOf("", to, message, message.part(to), m.Open) {
 			a, _ := event.(alert)
@@ -133,7 +145,7 @@ func TestCauseThatGrowsIsAnnouncedAgain(t *testing.T) {
 			return out
 		}
 		n := &Notifier{opts: Options{Timing: DefaultTiming(), Causes: oneCause}}
-		to := &configs.Notification{Events: []string{configs.AboutVerdicts}, ByCause: true, Locations: []routing.LocationName{"us"}}
+		to := &configs.Notification{Events: []string{configs.AboutVerdicts}, Locations: []routing.LocationName{"us"}}
 		m, start := &record{}, time.Now()
 		m.start(&observation{now: start})
 		var got []string
@@ -149,17 +161,6 @@ func TestCauseThatGrowsIsAnnouncedAgain(t *testing.T) {
 		}
 		if !slices.Equal(got, tt.want) {
 			t.Errorf("%s: got %q, want %q", name, got, tt.want)
-		}
-	}
-}
-
-func TestIncidentIsClosedOnlyForItsKindOfReceiver(t *testing.T) {
-	m := &record{Unlisted: []string{"A", "A" + ofCause + "1"}}
-	message := &Message{Notices: m.closeUnlisted()}
-	for i, byCause := range []bool{false, true} {
-		got := message.part(&configs.Notification{Events: []string{configs.AboutProblems}, ByCause: byCause})
-		if !slices.Equal(got, message.Notices[i:i+1]) {
-			t.Errorf("by cause: %t: got %v", byCause, got)
 		}
 	}
 }

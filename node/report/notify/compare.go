@@ -22,11 +22,11 @@ type Notice struct {
 	Location string `json:"location,omitempty"` // location ID; empty if it is not specific to one location
 	Text     string `json:"text"`
 	Next     string `json:"next,omitempty"`     // suggested command
-	Incident string `json:"incident,omitempty"` // shared by the problems that began together
+	Incident string `json:"incident,omitempty"` // shared by the beginning and the end of a problem
 	Joins    bool   `json:"joins,omitempty"`    // an earlier message has opened the incident
 
-	// These fields are set only for the receivers that get one alert for each cause.
-	Cause   string `json:"cause,omitempty"`   // its ID
+	// These fields are set for problems.
+	Cause   string `json:"cause,omitempty"`   // the ID of the cause
 	Summary string `json:"summary,omitempty"` // the text without the time and the effect
 	Mixed   bool   `json:"mixed,omitempty"`   // it has problems of both categories
 	Outages int    `json:"outages,omitempty"` // its critical problems, if it combines problems that are only alike

@@ -19,9 +19,8 @@
 // problems that are still open, and about the end of those that it may have heard of.
 //
 // Changes within a few seconds are batched into one message, and a problem that is
-// resolved within that time is not announced. Problems that began together form one
-// incident, which is resolved when the last of them is. A receiver can instead get one incident
-// for each cause (causes.go).
+// resolved within that time is not announced. Problems with the same cause form one
+// incident (causes.go).
 //
 // The URLs and keys of receivers are secrets. They are never written to the record, and
 // are redacted from responses and errors.

@@ -18,9 +18,13 @@ import (
 	"meridian/routing"
 )
 
-// down returns the problem of an endpoint that is down.
+// down returns the cause of an endpoint that is down.
 func down(name string) problem {
-	return problem{Problem: api.Problem{Severity: "warning", Code: "target_down", Subject: "target/shop/" + name, Text: "shop/" + name + " is down"}}
+	subject, text := "target/shop/"+name, "shop/"+name+" is down"
+	return problem{
+		Problem: api.Problem{Severity: "warning", Code: "target_down", Subject: subject, Text: text},
+		cause:   subject, summary: text, verdicts: true,
+	}
 }
 
 // receiverOfAll returns a receiver that subscribes to all events.
@@ -34,8 +38,7 @@ func receiverOfAll(kind string) *configs.Notification {
 // texts returns the lines that a receiver of all events gets.
 func texts(found []Notice) string { return strings.Join(linesOf(found, 0), "\n") }
 
-// TestCompare checks that each change is notified once, that simultaneous changes share a line, and
-// that minor problems are skipped.
+// TestCompare checks that each change is notified once, and that a cause is skipped while it waits.
 func TestCompare(t *testing.T) {
 	now := time.Date(2026, 5, 4, 2, 0, 0, 0, time.UTC)
 	var m record
@@ -43,9 +46,8 @@ func TestCompare(t *testing.T) {
 	m.start(s)
 	s.names = map[string]string{"westus2": "West US 2"}
 	order := overrideChange{id: "1", at: now, subject: "location/westus2", location: "westus2", text: "West US 2 is disabled,\nby\x1b alice"}
-	follows, info := down("x"), down("y")
-	follows.FollowsFrom, info.Severity = "node/a", "info"
-	node := problem{Problem: api.Problem{Severity: "info", Code: "node_unreachable", Subject: "node/a"}}
+	waiting := down("b")
+	waiting.waits, waiting.Text = true, "shop/b is down: meridian health"
 	drill := api.Drill{ID: "d1", Location: "westus2", State: "running", By: "bob", At: now, Until: now.Add(time.Hour)}
 	ended := drill
 	ended.State, ended.End = "ended", "expired"
@@ -57,37 +59,16 @@ func TestCompare(t *testing.T) {
 		want string
 	}{
 		{"nothing", func() {}, ""},
-		{"one is down", func() { s.problems = []problem{down("a")} }, "shop/a is down → meridian health probe shop/a"},
-		{"no alarm", func() { s.problems = []problem{down("a"), follows, info, node} }, ""},
-		{"its severity changes", func() { s.problems[0].Severity = "info" }, ""},
-		{"a storm", func() {
-			for i := range 7 {
-				s.problems = append(s.problems, down(fmt.Sprint(i)))
-			}
-		}, "7 endpoints are down: shop/0, shop/1, shop/2, shop/3, shop/4 and 2 more → meridian health"},
-		{"all but one are back", func() { s.problems = s.problems[:1] }, "7 endpoints are up again: shop/0, shop/1, shop/2, shop/3, shop/4 and 2 more"},
-		{"a location is lost", func() {
-			lost := problem{Problem: api.Problem{Severity: "warning", Code: "location_lost", Subject: "location/westus2", Text: "no gateway is up"}, location: "westus2"}
-			gateway := down("gateway")
-			gateway.location = "westus2"
-			away := problem{Problem: api.Problem{Severity: "warning", Code: "node_unreachable", Subject: "node/b", Text: "node b cannot be reached", FollowsFrom: "location/westus2"}, location: "westus2"}
-			endpoint := down("at its address")
-			endpoint.FollowsFrom = "location/westus2"
-			s.problems = append(s.problems, lost, gateway, away, endpoint)
-		}, "no gateway is up → meridian location list\nnode b cannot be reached → meridian status"},
-		{"it is back", func() { s.problems = s.problems[:1] }, "West US 2 is up again\nresolved: node b cannot be reached"},
-		{"it follows from what was not notified", func() {
-			brief := node
-			brief.transient = true
-			s.problems = append(s.problems, follows, brief)
-		}, "shop/x is down → meridian health probe shop/x"},
-		{"and is over", func() { s.problems = s.problems[:1] }, "shop/x is up again"},
-		{"a warning for a moment", func() {
-			s.problems = append(s.problems, problem{Problem: api.Problem{Severity: "warning", Code: "capacity", Subject: "x", Text: "too few: meridian nodes"}, transient: true})
-		}, ""},
-		{"it lasts", func() { s.problems[1].transient = false }, "too few: meridian nodes"},
-		{"it is over", func() { s.problems = s.problems[:1] }, "resolved: too few"},
+		{"one is down", func() { s.problems = []problem{down("a")} }, "shop/a is down → meridian status"},
+		{"another waits", func() { s.problems = append(s.problems, waiting) }, ""},
+		{"it lasts", func() { s.problems[1].waits = false }, "shop/b is down: meridian health"},
+		{"it is over", func() { s.problems = s.problems[:1] }, "resolved: shop/b is down"},
 		{"an order", func() { s.overrides = append(s.overrides, order) }, "West US 2 is disabled, by alice"},
+		{"many orders", func() {
+			for i := range 7 {
+				s.overrides = append(s.overrides, overrideChange{id: fmt.Sprint("o", i), at: now, text: fmt.Sprint(i)})
+			}
+		}, "7 overrides changed: 0, 1, 2, 3, 4 and 2 more → meridian change list"},
 		{"a plan", func() { s.plan = plan{5, "plan 5 is in service"} }, "plan 5 is in service → meridian plan diff"},
 		{"an older plan, at another node", func() { s.plan = plan{4, "plan 4 is in service"} }, ""},
 		{"a drill", func() { s.drills = []api.Drill{drill} }, "a drill of West US 2 is running until 03:00 UTC at the latest, started by bob → meridian drill status"},
@@ -125,26 +106,21 @@ func TestFirstOverride(t *testing.T) {
 	}
 }
 
-// TestCriticalLinesComeFirst checks that neither the limit on lines nor a summary hides a critical
-// problem, even if it follows from another.
+// TestCriticalLinesComeFirst checks that the limit on lines does not hide a critical problem.
 func TestCriticalLinesComeFirst(t *testing.T) {
 	var m record
 	s := &observation{now: time.Now()}
 	m.start(s)
 	for i := range 2 * maxLines {
-		p := down(fmt.Sprint(i))
-		p.Code = fmt.Sprint("code_", i)
-		s.problems = append(s.problems, p)
+		s.problems = append(s.problems, down(fmt.Sprint(i)))
 	}
-	for _, name := range []string{"a", "b", "c", "d"} {
-		s.problems = append(s.problems, problem{Problem: api.Problem{
-			Severity: critical, Code: "serving_nothing", Subject: "profile/" + name, Text: "no answer", FollowsFrom: "target/shop/0",
-		}})
-	}
+	last := down("last")
+	last.Severity = critical
+	s.problems = append(s.problems, last)
 	found := m.compare(s, "id")
 	slices.Reverse(found)
-	want := "no answer → meridian status\n4 problems (serving nothing): d, c, b, a → meridian status\n"
-	if got := texts(found); !strings.HasPrefix(got, want) || !strings.HasSuffix(got, "and 22 more → meridian events") {
+	want := "shop/last is down → meridian status\n"
+	if got := texts(found); !strings.HasPrefix(got, want) || !strings.HasSuffix(got, "and 21 more → meridian events") {
 		t.Errorf("got %q, want %q first and the number of omitted lines last", got, want)
 	}
 }
@@ -182,8 +158,7 @@ func TestBodies(t *testing.T) {
 	}
 }
 
-// TestAlerts: problems that began together are one alert of PagerDuty, resolved with the
-// last of them.
+// TestAlerts checks that each cause is one alert of PagerDuty.
 func TestAlerts(t *testing.T) {
 	var m record
 	s := &observation{now: time.Now()}
@@ -209,7 +184,10 @@ func TestAlerts(t *testing.T) {
 			got = append(got, a.Action+" "+a.DedupKey)
 		}
 	}
-	want := []string{"trigger meridian/shop/0", "trigger meridian/shop/1", "resolve meridian/shop/0", "resolve meridian/shop/1"}
+	want := []string{
+		"trigger meridian/shop/0-cause-1", "trigger meridian/shop/0-cause-2", "trigger meridian/shop/1-cause-1",
+		"resolve meridian/shop/0-cause-1", "resolve meridian/shop/0-cause-2", "resolve meridian/shop/1-cause-1",
+	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
@@ -248,6 +226,7 @@ func TestDocumentedExample(t *testing.T) {
 	s := &observation{now: time.Date(2026, 5, 4, 2, 0, 0, 0, time.UTC)}
 	m.start(s)
 	s.problems = []problem{down("a")}
+	s.problems[0].cause = "profile/shop"
 	got, err := requestBodies("contoso", receiverOfAll(configs.Webhook), &Message{ID: id, At: s.now, Notices: m.compare(s, id)}, m.Open)
 	if err != nil {
 		t.Fatal(err)

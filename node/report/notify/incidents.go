@@ -8,8 +8,6 @@ import (
 	"strings"
 
 	"meridian/configs"
-	"meridian/internal/catalogue"
-	"meridian/internal/text/shorten"
 )
 
 const (
@@ -20,80 +18,44 @@ const (
 	escalated = " escalated"
 	// incidentClosed is the kind of notice that ends an incident whose problems are not known.
 	incidentClosed = "incident_closed"
-	// ofCause is part of the ID of every incident that stands for a cause.
+	// ofCause separates the ID of a message from the number of a cause in the ID of an incident.
 	ofCause = "-cause-"
 )
 
-// announceable returns the problems that deserve a notice, once each. That includes every
-// critical one. A warning is skipped if it is caused by another problem or may be transient.
-// Unreachable nodes are announced whatever the cause, because not every receiver subscribes to
-// the health events that report a lost location.
-func announceable(s *observation) (out []*problem) {
-	lost := map[string]bool{}  // locations with no healthy gateway, whose targets are not listed individually
-	cause := map[string]bool{} // subjects of problems that have been or are being announced
-	for i := range s.problems {
-		p := &s.problems[i]
-		if p.cause != "" {
+// newProblems returns the causes that have not been announced, and those that have become
+// critical. A pager does not ring again for an open alert, so a warning that becomes critical
+// gets a second incident. Both end with the cause.
+func (m *record) newProblems(s *observation, id string) (out []Notice) {
+	m.noteLowered(s)
+	for _, p := range announceable(s) {
+		key, fresh := p.key(), id+ofCause+strconv.Itoa(len(out)+1)
+		earlier, known := m.Open[key]
+		if known && (p.Severity != critical || isCritical(earlier)) {
 			continue
 		}
-		lost[p.location] = lost[p.location] || p.Code == catalogue.LocationLost
-		cause[p.Subject] = cause[p.Subject] || !p.transient
-	}
-	listed := map[string]bool{}
-	for _, severity := range []string{critical, warning} {
-		for i := range s.problems {
-			p := &s.problems[i]
-			minor := p.waits || p.cause == "" && severity == warning && (p.transient || p.follows(cause, lost))
-			if key := p.key(); p.Severity == severity && !minor && !listed[key] {
-				listed[key], out = true, append(out, p)
-			}
+		incident := m.incidentFor(p.Severity, fresh)
+		if _, again := m.Open[key+escalated]; known && again {
+			incident = earlier.Incident
+		} else if known {
+			m.Open[key+escalated] = earlier
 		}
+		n := p.notice()
+		n.Incident = cmp.Or(s.joins[key], incident)
+		n.Joins = n.Incident != fresh
+		m.Open[key] = n
+		out = append(out, n)
 	}
 	return out
 }
 
-// follows reports whether p is the consequence of a problem with one of the given subjects, or
-// of a lost location.
-func (p *problem) follows(cause, lost map[string]bool) bool {
-	if p.Code == catalogue.TargetDown && lost[p.location] {
-		return true
-	}
-	return p.FollowsFrom != "" && cause[p.FollowsFrom] && p.Code != catalogue.NodeUnreachable
-}
-
-// newProblems returns the problems that have not been announced, and those that have become
-// critical. A pager does not ring again for an open alert, so a warning that becomes critical
-// gets a second incident. Both end with the problem.
-func (m *record) newProblems(s *observation, id string) (out []Notice) {
-	m.noteLowered(s)
-	incidents := map[string]string{critical: m.incidentFor(critical, id), warning: m.incidentFor(warning, id)}
-	for _, p := range announceable(s) {
-		key, incident, fresh := p.key(), incidents[p.Severity], id
-		if earlier, known := m.Open[key]; p.cause != "" && (!known || p.Severity != earlier.Severity) {
-			fresh = id + ofCause + strconv.Itoa(len(out)+1)
-			incident = m.incidentFor(p.Severity, fresh)
-		}
-		if earlier, known := m.Open[key]; known {
-			if p.Severity != critical || isCritical(earlier) {
-				continue
-			}
-			if _, again := m.Open[key+escalated]; again {
-				incident = earlier.Incident
-			} else {
-				m.Open[key+escalated] = earlier
+// announceable returns the causes that are ready to be announced, critical ones first.
+func announceable(s *observation) (out []*problem) {
+	for _, severity := range []string{critical, warning} {
+		for i := range s.problems {
+			if p := &s.problems[i]; p.Severity == severity && !p.waits {
+				out = append(out, p)
 			}
 		}
-		incident = cmp.Or(s.joins[key], incident)
-		n := Notice{
-			Event: categoryOf(p.Code), Kind: p.Code, State: begun, Severity: p.Severity, Subject: p.Subject,
-			Location: p.location, Text: shorten.To(p.Text, maxText), Next: suggestedCommand(&p.Problem),
-			Incident: incident, Joins: incident != fresh,
-		}
-		if p.cause != "" {
-			p.describeCause(&n)
-		}
-		m.Open[key] = n
-		out = append(out, n)
 	}
 	return out
 }
@@ -109,14 +71,12 @@ func (m *record) noteLowered(s *observation) {
 	}
 	for key, n := range m.Open {
 		if isCritical(n) && !isStill[key] {
-			n.Severity, n.Lowered = warning, n.Cause != ""
+			n.Severity, n.Lowered = warning, true
 		}
 		n.Outages = min(n.Outages, outages[key])
 		m.Open[key] = n
 	}
 }
-
-func isCause(incident string) bool { return strings.Contains(incident, ofCause) }
 
 // incidentFor returns the incident for new problems of a severity. It is id unless too many
 // incidents are open.
@@ -124,7 +84,7 @@ func (m *record) incidentFor(severity, id string) string {
 	open, alike := map[string]bool{}, ""
 	for _, n := range m.Open {
 		open[n.Incident] = true
-		if n.Severity == severity && isCause(n.Incident) == isCause(id) {
+		if n.Severity == severity {
 			alike = max(alike, n.Incident)
 		}
 	}
@@ -148,7 +108,7 @@ func (m *record) resolvedProblems(s *observation) (out []Notice) {
 		}
 		delete(m.Open, key)
 		n.Lowered = false
-		n.State, n.Severity, n.Next, n.Joins, n.Text = over, info, "", false, resolvedText(&n, s)
+		n.State, n.Severity, n.Next, n.Joins, n.Text = over, info, "", false, "resolved: "+n.Summary
 		if replaced[n.key()] || s.absorbed[n.key()] {
 			n.Text = "replaced by a new alert: " + n.Summary
 		}
@@ -158,6 +118,20 @@ func (m *record) resolvedProblems(s *observation) (out []Notice) {
 		return cmp.Or(strings.Compare(a.key(), b.key()), strings.Compare(a.Incident, b.Incident))
 	})
 	return out
+}
+
+// unlistUngrouped prepares a record with alerts that a release up to 0.6.0 grouped by time. All open
+// alerts are then closed and announced again, because some receivers have not heard of their causes.
+func (m *record) unlistUngrouped() {
+	open := slices.Collect(maps.Values(m.Open))
+	if !slices.ContainsFunc(open, func(n Notice) bool { return n.Cause == "" }) {
+		return
+	}
+	for _, n := range open {
+		m.Unlisted = append(m.Unlisted, n.Incident)
+	}
+	m.Unlisted = slices.Compact(slices.Sorted(slices.Values(m.Unlisted)))
+	clear(m.Open)
 }
 
 // closeUnlisted ends the incidents whose problems are not known. Those that still exist are

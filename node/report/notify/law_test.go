@@ -70,6 +70,7 @@ func startPagedWorld(t *testing.T) *pagedWorld {
 	w.n, err = New(Options{
 		Node: nodetest.Name, Timing: DefaultTiming(), Records: f.Records, Heads: f.Heads, Members: w, Owners: w,
 		Group: f.Group, Logger: f.Logger, Registerer: f.Registry, Event: f.Event, Transport: w, Findings: w.findings,
+		Causes:        oneCauseEach,
 		LacksMajority: func() bool { return false },
 		Serving:       func() (*snapshot.Live, error) { return l, nil },
 		Drills:        func(context.Context, int) (api.Drills, error) { return api.Drills{}, nil },
@@ -402,4 +403,37 @@ func TestRecordOfOtherSenderWins(t *testing.T) {
 			w.wantAllResolved()
 		})
 	}
+}
+
+// TestAlertsGroupedByTimeAreReplaced takes over a record of release 0.6.0 in which one such alert has been
+// delivered, and another is still queued.
+func TestAlertsGroupedByTimeAreReplaced(t *testing.T) {
+	clocktest.Bubble(t, func(t *testing.T) {
+		w := startPagedWorld(t)
+		old := func(subject, incident string) Notice {
+			return Notice{
+				Event: "problems", Kind: "backends_out", State: begun, Severity: critical,
+				Subject: subject, Text: subject + " fails", Incident: incident,
+			}
+		}
+		sent, queued := old("backend/b0", "A"), old("backend/b1", "B")
+		l, _ := w.n.opts.Serving()
+		dedupKey := "meridian/" + l.Service.Name + "/A"
+		w.after(2*time.Second, func() {
+			w.standby, w.alerts[dedupKey], w.tickets["Abackend/b0"] = true, map[string]bool{}, sent
+			w.set(critical, 0, 0)
+		})
+		w.n.editRecord(func(m *record) {
+			m.Sender, m.Open = "eu", map[string]Notice{sent.key(): sent, queued.key(): queued}
+			m.Queue = []Message{{ID: "B", At: time.Now(), Notices: []Notice{queued}, To: []string{"hook", "pager"}}}
+		})
+		w.failOver()
+		w.wantCriticalSent()
+		w.after(0, func() {
+			if w.pages != 2 || len(w.alerts) != 1 || w.alerts[dedupKey] != nil {
+				t.Errorf("got %d pages and the alerts %v, want the queued page and one new alert", w.pages, w.alerts)
+			}
+		})
+		w.wantAllResolved()
+	})
 }

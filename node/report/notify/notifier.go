@@ -195,13 +195,7 @@ func (n *Notifier) poll(l *snapshot.Live, m *record, now time.Time) error {
 		return nil
 	}
 	n.foldOutages(l, s, m.Open)
-	if slices.ContainsFunc(l.Service.Notifications, func(to configs.Notification) bool { return to.ByCause }) {
-		causes := n.causesOf(l, s, m.Open)
-		if !slices.ContainsFunc(l.Service.Notifications, func(to configs.Notification) bool { return !to.ByCause }) {
-			s.problems = nil // they would only fill the record
-		}
-		s.problems = append(s.problems, causes...)
-	}
+	s.problems = n.causesOf(l, s, m.Open)
 	id, open := rand.Text(), maps.Clone(m.Open)
 	switch found := m.compare(s, id); {
 	case len(found) == 0 && maps.Equal(open, m.Open):

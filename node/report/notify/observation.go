@@ -28,7 +28,7 @@ type observation struct {
 	plan      plan
 	overrides []overrideChange
 	drills    []api.Drill       // newest first
-	problems  []problem         // worst first
+	problems  []problem         // worst first; poll replaces them with their causes
 	names     map[string]string // display names of locations, by ID
 	joins     map[string]string // the open incident that a new problem belongs to, by its key
 	absorbed  map[string]bool   // the keys of causes that have become part of a failing service

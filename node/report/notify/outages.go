@@ -19,25 +19,17 @@ func (n *Notifier) foldOutages(l *snapshot.Live, s *observation, open map[string
 	maps.DeleteFunc(folded, func(_ string, at time.Time) bool { return s.now.Sub(at) >= n.opts.Timing.Warning })
 	s.joins, s.absorbed = map[string]string{}, map[string]bool{}
 	for id, members := range n.outages(l, s) {
-		var own, ofCause string
 		for _, p := range members {
-			alert, cause := open[p.key()], open[causeKey(n.causes.covered[p.key()])]
+			cause := open[causeKey(n.causes.covered[p.key()])]
 			s.absorbed[cause.key()] = cause.Kind != catalogue.ServiceFailing
 			recent := s.now.Sub(n.seen[p.key()]) < n.opts.Timing.Warning
-			if recent && isCritical(alert) {
-				own = alert.Incident
-			}
 			if recent && isCritical(cause) {
-				ofCause = cause.Incident
+				s.joins[causeKey(id)] = cause.Incident
 			}
 			wholeService := p.Code == catalogue.ServiceFailing || p.Code == catalogue.ServingBestEffort
-			if !wholeService && alert.Incident == "" && cause.Incident == "" {
+			if !wholeService && cause.Incident == "" {
 				folded[p.key()] = s.now
 			}
-		}
-		s.joins[causeKey(id)] = ofCause
-		for _, p := range members {
-			s.joins[p.key()] = own
 		}
 	}
 	n.folded = folded

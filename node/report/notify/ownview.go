@@ -38,10 +38,7 @@ func (n *Notifier) ownView() string {
 
 // blamesOthers reports whether a notice of m announces a failure that a cut-off sender would wrongly see.
 func (m *Message) blamesOthers(n Notice) bool {
-	if m.OwnView == "" || n.State != begun || n.Location == m.OwnView {
-		return false
-	}
-	return n.Location != "" || n.Cause != "" || n.Event == configs.AboutVerdicts
+	return m.OwnView != "" && n.State == begun && n.Location != m.OwnView
 }
 
 // postOwnView is like post, but waits for contactDelay if the receiver has just become reachable. That

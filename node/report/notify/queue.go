@@ -22,11 +22,7 @@ func subscribes(to *configs.Notification, n *Notice) bool {
 		return false
 	}
 	if n.Kind == incidentClosed { // the category of its problems is no longer known
-		return to.ByCause == isCause(n.Incident) &&
-			(slices.Contains(to.Events, configs.AboutProblems) || slices.Contains(to.Events, configs.AboutVerdicts))
-	}
-	if n.State != "" && n.Event != testEvent && to.ByCause != (n.Cause != "") {
-		return false
+		return slices.Contains(to.Events, configs.AboutProblems) || slices.Contains(to.Events, configs.AboutVerdicts)
 	}
 	here := to.Locations == nil || n.Location == "" || slices.ContainsFunc(to.Locations, func(l routing.LocationName) bool { return string(l) == n.Location })
 	return here && (slices.Contains(to.Events, n.Event) || n.Mixed && slices.Contains(to.Events, configs.AboutProblems))

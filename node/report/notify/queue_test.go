@@ -57,7 +57,7 @@ func startNotifier(t *testing.T) *testNotifier {
 	n.Notifier, err = New(Options{
 		Node: nodetest.Name, Timing: DefaultTiming(), Records: f.Records, Heads: f.Heads, Members: f.Members, Owners: electing{n},
 		Group: f.Group, Logger: f.Logger, Registerer: f.Registry, Event: f.Event,
-		Location: "jp", LacksMajority: n.alone.Load,
+		Location: "jp", LacksMajority: n.alone.Load, Causes: oneCauseEach,
 		Serving: func() (*snapshot.Live, error) { return l, nil },
 		Drills:  func(context.Context, int) (api.Drills, error) { return api.Drills{}, nil },
 		Findings: func() problems.Findings {
@@ -150,7 +150,7 @@ func TestMessageIsRetriedWithTheSameID(t *testing.T) {
 }
 
 func TestNoticesQueuedWithoutAMajority(t *testing.T) {
-	const page = "us is lost → meridian location list"
+	const page = "us is lost → meridian status"
 	loseContact := func(n *testNotifier, dark bool) func() {
 		return func() {
 			n.alone.Store(true)
@@ -168,7 +168,7 @@ func TestNoticesQueuedWithoutAMajority(t *testing.T) {
 	}{
 		"a survivor whose receiver was unreachable": {want: page},
 		"a failure that the majority confirms":      {rejoins: true, want: page},
-		"a node that was cut off":                   {true, true, "us is up again"},
+		"a node that was cut off":                   {true, true, "resolved: us is lost"},
 	} {
 		for _, outage := range []time.Duration{12 * time.Second, 40 * time.Second} {
 			t.Run(name+"/"+outage.String(), func(t *testing.T) {

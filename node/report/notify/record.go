@@ -15,7 +15,7 @@ type record struct {
 	Overrides map[string]time.Time `json:"orders"` // recently announced overrides and their times
 	Drills    map[string]string    `json:"drills"` // last announced state of each drill
 	Plan      uint32               `json:"plan"`   // serial of the last announced plan
-	Open      map[string]Notice    `json:"open"`   // announced problems that are unresolved, by code and subject
+	Open      map[string]Notice    `json:"open"`   // announced problems that are unresolved, by Notice.key
 	Queue     []Message            `json:"queue"`  // oldest first
 	Failing   map[string]failure   `json:"failing"`
 	Dropped   map[string]drops     `json:"dropped,omitempty"` // by receiver

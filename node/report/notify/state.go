@@ -74,6 +74,7 @@ func (n *Notifier) senderState() *record {
 	if n.reconcile(); n.state == nil {
 		n.synced, _ = n.stored()
 		n.state = n.decode(n.synced)
+		n.state.unlistUngrouped()
 		n.dropPlaceholders()
 	}
 	return n.state.clone()

@@ -1,39 +1,12 @@
 package notify
 
 import (
-	"cmp"
 	"fmt"
 	"strings"
 
 	"meridian/admin/api"
-	"meridian/internal/catalogue"
 	"meridian/internal/drill"
 )
-
-// suggestedCommand returns a command for investigating a problem, or "" if its text
-// already includes one.
-func suggestedCommand(p *api.Problem) string {
-	_, name, _ := strings.Cut(p.Subject, "/")
-	switch {
-	case strings.Contains(p.Text, "meridian "):
-		return ""
-	case strings.HasPrefix(p.Subject, "certificate/"):
-		return "meridian certificate show " + name
-	}
-	return cmp.Or(catalogue.ProblemOf(p.Code).CommandFor(name), "meridian status")
-}
-
-// resolvedText returns the text for a resolved problem.
-func resolvedText(n *Notice, s *observation) string {
-	if n.Cause != "" {
-		return "resolved: " + n.Summary
-	}
-	_, name, _ := strings.Cut(n.Subject, "/")
-	if n.Kind == catalogue.LocationLost {
-		name = s.name(name)
-	}
-	return cmp.Or(catalogue.ProblemOf(n.Kind).ResolvedFor(name), "resolved: "+withoutAdvice(n.Text))
-}
 
 // withoutAdvice removes the sentence that suggests a command from the text of a
 // problem, together with everything after it.
@@ -84,7 +57,7 @@ const (
 	// maxUngrouped is the number of notices of one kind above which they are summarized in
 	// one line.
 	maxUngrouped = 3
-	// maxNamed limits the subjects that a summary lists.
+	// maxNamed limits the notices that a summary lists.
 	maxNamed = 5
 	// maxLines limits the lines of a message.
 	maxLines = 20
@@ -119,22 +92,16 @@ func groupsOf(notices []Notice) (out [][]*Notice) {
 // linesOf formats notices as lines. Critical ones come first, and similar ones share a line.
 func linesOf(notices []Notice, more int) (out []string) {
 	for _, group := range groupsOf(notices) {
-		shown := group
 		if len(group) > maxUngrouped {
-			shown = nil
-			if isCritical(*group[0]) { // a summary has neither the cause nor the remedy
-				shown = group[:1]
-			}
+			out = append(out, summarize(group))
+			continue
 		}
-		for _, n := range shown {
+		for _, n := range group {
 			line := n.Text
 			if n.Next != "" {
 				line += " → " + n.Next
 			}
 			out = append(out, line)
-		}
-		if len(shown) < len(group) {
-			out = append(out, summarize(group))
 		}
 	}
 	if extra := len(out) - maxLines; extra > 0 {
@@ -150,31 +117,16 @@ func linesOf(notices []Notice, more int) (out []string) {
 func summarize(all []*Notice) string {
 	var names []string
 	for _, n := range all[:min(len(all), maxNamed)] {
-		name := n.Text
-		if n.State != "" {
-			_, name, _ = strings.Cut(n.Subject, "/")
-		}
-		names = append(names, name)
+		names = append(names, n.Text)
 	}
 	list := strings.Join(names, ", ")
 	if rest := len(all) - maxNamed; rest > 0 {
 		list += fmt.Sprintf(" and %d more", rest)
 	}
-	what := strings.ReplaceAll(all[0].Kind, "_", " ")
-	switch first := all[0]; {
-	case first.Kind == catalogue.TargetDown && first.State == begun:
-		return fmt.Sprintf("%d endpoints are down: %s → meridian health", len(all), list)
-	case first.Kind == catalogue.TargetDown:
-		return fmt.Sprintf("%d endpoints are up again: %s", len(all), list)
-	case first.Kind == "order":
+	if all[0].Kind == "order" {
 		return fmt.Sprintf("%d overrides changed: %s → meridian change list", len(all), list)
-	case first.State == begun:
-		return fmt.Sprintf("%d problems (%s): %s → meridian status", len(all), what, list)
-	case first.State == over:
-		return fmt.Sprintf("%d problems resolved (%s): %s", len(all), what, list)
-	default:
-		return fmt.Sprintf("%d events (%s): %s", len(all), what, list)
 	}
+	return fmt.Sprintf("%d events (%s): %s", len(all), strings.ReplaceAll(all[0].Kind, "_", " "), list)
 }
 
 // worst returns the highest severity among notices.
