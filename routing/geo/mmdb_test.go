@@ -133,12 +133,12 @@ func TestStatesByName(t *testing.T) {
 	for i, tt := range tests {
 		record := maxMind(tt.country, "", nil)
 		record["subdivisions"] = mmdbtype.Slice{mmdbtype.Map{"names": mmdbtype.Map{"en": mmdbtype.String(tt.name)}}}
-		networks = append(networks, network{fmt.Sprintf("11.0.%d.0/24", i), record})
+		networks = append(networks, network{fmt.Sprintf("5.9.%d.0/24", i), record}) // without a built-in state
 	}
 	file := write(t, t.TempDir(), "lite.mmdb", mmdb(t, "DBIP-City-Lite", time.Now(), networks...))
 	s := mustOpen(t, Options{Databases: []string{file}})
 	for i, tt := range tests {
-		if got := s.Describe(addr(fmt.Sprintf("11.0.%d.1", i))).Geo; string(got) != tt.want {
+		if got := s.Describe(addr(fmt.Sprintf("5.9.%d.1", i))).Geo; string(got) != tt.want {
 			t.Errorf("%s in %s: got %s, want %s", tt.name, tt.country, got, tt.want)
 		}
 	}

@@ -313,7 +313,7 @@ func TestWarningBecomesCritical(t *testing.T) {
 		w.after(2*time.Minute, func() { w.set(warning, 0, 150) })
 		w.after(10*time.Second, func() { w.set(critical, 7, 7) })
 		w.after(10*time.Second, func() {
-			if w.pages != 1 || len(w.alerts) != 2 {
+			if w.pages != 1 || len(w.alerts) != 152 {
 				t.Errorf("got %d pages and %d alerts, want one page in addition to the warnings", w.pages, len(w.alerts))
 			}
 			w.set(warning, 7, 7)

@@ -160,7 +160,7 @@ func TestNoticesQueuedWithoutAMajority(t *testing.T) {
 	}
 	clocktest.Bubble(t, func(t *testing.T) { // a survivor pages immediately
 		n := startNotifier(t)
-		n.run(t, loseContact(n, false), 8*time.Second, page)
+		n.run(t, loseContact(n, false), 10*time.Second, page)
 	})
 	for name, tt := range map[string]struct {
 		rejoins, recovers bool

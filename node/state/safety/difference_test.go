@@ -6,7 +6,6 @@ import (
 
 	"meridian/admin/api"
 	"meridian/node/nodetest"
-	"meridian/routing/geo"
 )
 
 const shares = nodetest.Header + `
