@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"net/http"
 	"net/netip"
 	"os"
 	"testing"
@@ -12,7 +13,7 @@ import (
 // the socket's mode.
 func TestSocketPrincipal(t *testing.T) {
 	for uid, want := range map[int]bool{0: true, os.Geteuid(): true, os.Geteuid() + 4711: false, -1: false} {
-		p, err := (&gate{}).socketPrincipal(nil, &caller{socket: true, uid: uid})
+		p, err := socketPrincipal(&http.Request{}, &caller{socket: true, uid: uid})
 		if (err == nil) != want || (p.Role == api.Admin) != want {
 			t.Errorf("user id %d: got %+v, %v, want to be let in: %t", uid, p, err, want)
 		}

@@ -14,7 +14,7 @@ import (
 // socket must work without them.
 // A team's token that has expired or was deleted is ignored too, so its caller is an administrator here.
 func (g *gate) identifyOnSocket(r *http.Request, c *caller) (Principal, error) {
-	local, err := g.socketPrincipal(r, c)
+	local, err := socketPrincipal(r, c)
 	bearer, _ := bearerOf(r)
 	if err != nil || bearer == "" {
 		return local, err
@@ -31,7 +31,7 @@ func (g *gate) identifyOnSocket(r *http.Request, c *caller) (Principal, error) {
 
 // socketPrincipal accepts root and the process's own user. The socket's mode
 // keeps others out; this check does it too, in case the mode was changed.
-func (g *gate) socketPrincipal(r *http.Request, c *caller) (Principal, error) {
+func socketPrincipal(r *http.Request, c *caller) (Principal, error) {
 	if c.uid != 0 && c.uid != os.Geteuid() {
 		return Principal{}, api.Errorf(api.Unauthorized,
 			"user ID %d may not use the socket; only root and user ID %d may", c.uid, os.Geteuid())
