@@ -23,7 +23,7 @@ x-node: &node
   depends_on: {keys: {condition: service_completed_successfully}}
   sysctls: {net.ipv4.ip_unprivileged_port_start: "53"}
   tmpfs: ["/run/meridian:uid=65532,gid=65532,mode=0750"]
-  stop_grace_period: 100s # a stopping gateway relays requests until cached answers expire
+  stop_grace_period: 100s # a stopping gateway relays requests for up to the TTL plus 65 s
 
 x-haproxy: &haproxy
   <<: *confined

@@ -173,7 +173,7 @@ func (c *Cluster) NodeFile(r *Region) string {
 	return fmt.Sprintf(`
 node: {name: %[1]s, location: %[2]s, dataDir: state, secretsKeyFile: secrets.key}
 dns: {listen: ["%[3]s:5300"], rateLimit: {enabled: false}}
-gateway: {listen: [{address: "%[3]s:8080"}], advertise: [%[3]s], peer: "%[3]s:7947", backend: %[4]q, backends: {allow: [%[9]s]}}
+gateway: {listen: [{address: "%[3]s:8080"}], advertise: [%[3]s], peer: "%[3]s:7947", backend: %[4]q, backends: {allow: [%[9]s]}, lateRequestTimeout: 0s}
 probe: {references: %[5]s}
 resolver: {servers: ["127.0.0.1:1"]}
 admin: {socket: admin.sock}

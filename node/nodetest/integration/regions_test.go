@@ -183,7 +183,8 @@ func (c *regionSet) file(r *member) string {
 	}
 	gateway := `gateway: {peer: "` + own + `"}`
 	if strings.Contains(r.roles, "gateway") {
-		gateway = fmt.Sprintf(`gateway: {listen: [{address: "127.0.1.%d:0"}], peer: "%s", backend: "%s"}`, number, own, r.backend.URL)
+		gateway = fmt.Sprintf(`gateway: {listen: [{address: "127.0.1.%d:0"}], lateRequestTimeout: 0s, peer: "%s", backend: "%s"}`,
+			number, own, r.backend.URL)
 	}
 	join := ""
 	if number > 1 {
