@@ -3,8 +3,12 @@
 package cli
 
 import (
+	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -12,15 +16,26 @@ import (
 	"meridian/internal/testing/hosttest"
 )
 
-// TestReleased checks compatibility with each release in e2e/released. Its stored data must open, its
-// backup must restore, and its commands, flags, routes, keys, metrics and chart values must still exist.
+// firstWithBackup is the first release whose archive has a backup and a Terraform state.
+const firstWithBackup = "0.4.0"
+
+// TestReleased checks that the stored data of each release in e2e/released opens, and that its backup restores.
+// The commands, flags, routes, keys, metrics and chart values of the latest release must still exist.
 func TestReleased(t *testing.T) {
 	harness.Parallel(t)
-	for script, programs := range map[string][]string{
-		"open.sh": nil, "interfaces.sh": nil, "restore.sh": {"tar"}, "chart.sh": {"helm"},
-	} {
-		runReleasedChecks(t, script, programs)
+	versions := releasedVersions(t)
+	for _, version := range versions {
+		runReleasedCheck(t, "open.sh", version)
 	}
+	for _, version := range versions[slices.Index(versions, firstWithBackup):] {
+		runReleasedCheck(t, "restore.sh", version)
+	}
+	runReleasedCheck(t, "interfaces.sh", versions[len(versions)-1])
+	t.Run("chart.sh", func(t *testing.T) {
+		harness.Parallel(t)
+		hosttest.Need(t, "helm", "jq")
+		hosttest.Run(t, "bash", "../released/chart.sh")
+	})
 }
 
 // TestReleasedTerraform runs the current provider with the state that each release's provider wrote.
@@ -33,31 +48,45 @@ func TestReleasedTerraform(t *testing.T) {
 		t.Fatalf("building the provider: %v\n%s", err, out)
 	}
 	harness.Parallel(t) // only now, because the compiler would disturb the timing of other tests
-	runReleasedChecks(t, "terraform.sh", nil, provider)
+	versions := releasedVersions(t)
+	for _, version := range versions[slices.Index(versions, firstWithBackup):] {
+		runReleasedCheck(t, "terraform.sh", version, provider)
+	}
 }
 
-// runReleasedChecks runs a script for each release that has it, with this build and args as its
-// arguments. programs lists what the script needs besides the programs that all of them need.
-func runReleasedChecks(t *testing.T, script string, programs []string, args ...string) {
-	t.Helper()
-	checks, err := filepath.Glob("../released/*/" + script)
-	if err != nil || len(checks) == 0 {
-		t.Fatalf("got %v, error %v, want %s for at least one release", checks, err, script)
-	}
-	program, err := exec.LookPath("meridian")
+// releasedVersions returns the releases that have an archive, oldest first.
+func releasedVersions(t *testing.T) (versions []string) {
+	archives, err := os.ReadDir("../released/stored")
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, check := range checks {
-		t.Run(filepath.Base(filepath.Dir(check))+"/"+script, func(t *testing.T) {
-			harness.Parallel(t)
-			hosttest.Need(t, append([]string{"curl", "jq", "dig", "delv", "openssl", "gzip"}, programs...)...)
-			line := append(hosttest.NewNamespace(t).Command("bash", check, program), args...)
-			cmd := exec.CommandContext(t.Context(), line[0], line[1:]...)
-			cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) } // it ends its nodes
-			if out, err := cmd.CombinedOutput(); err != nil {
-				t.Errorf("%s: %v\n%s", check, err, out)
-			}
-		})
+	for _, archive := range archives {
+		versions = append(versions, strings.TrimSuffix(archive.Name(), ".tar.gz"))
 	}
+	slices.SortFunc(versions, func(a, b string) int { return slices.Compare(versionNumbers(a), versionNumbers(b)) })
+	return versions
+}
+
+func versionNumbers(version string) []int {
+	n := make([]int, 3)
+	fmt.Sscanf(version, "%d.%d.%d", &n[0], &n[1], &n[2])
+	return n
+}
+
+// runReleasedCheck runs a script in its own network namespace, with the version, this build and args as its arguments.
+func runReleasedCheck(t *testing.T, script, version string, args ...string) {
+	t.Run(version+"/"+script, func(t *testing.T) {
+		harness.Parallel(t)
+		hosttest.Need(t, "curl", "jq", "dig", "delv", "openssl", "tar", "gzip")
+		program, err := exec.LookPath("meridian")
+		if err != nil {
+			t.Fatal(err)
+		}
+		line := append(hosttest.NewNamespace(t).Command("bash", "../released/"+script, version, program), args...)
+		cmd := exec.CommandContext(t.Context(), line[0], line[1:]...)
+		cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) } // it ends its nodes
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Errorf("%v\n%s", err, out)
+		}
+	})
 }

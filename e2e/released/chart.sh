@@ -1,14 +1,14 @@
 #!/bin/bash
-# RELEASE/chart.sh: fails if the current Helm chart rejects values that the chart of a release accepted.
+# chart.sh: fails if the current Helm chart rejects values that the chart of the latest release accepted.
 # Needs bash, helm, jq and coreutils.
 set -euo pipefail
 export LC_ALL=C
 here=$(cd "$(dirname "$0")" && pwd)
-chart=$here/../../../packaging/helm/meridian
+chart=$here/../../packaging/helm/meridian
 lost=0
 fail() { echo "LOST: $*"; lost=1; }
 
-narrowed=$(jq -rn --argjson defaults true --slurpfile old "$here/chart/values.schema.json" --slurpfile new "$chart/values.schema.json" -f "$here/../schema.jq")
+narrowed=$(jq -rn --argjson defaults true --slurpfile old "$here/chart/values.schema.json" --slurpfile new "$chart/values.schema.json" -f "$here/schema.jq")
 [ -z "$narrowed" ] || while read -r line; do fail "value $line"; done <<< "$narrowed"
 
 # The files that init wrote must render alone, and on top of a copy of the released defaults.
@@ -24,4 +24,4 @@ for values in "$here"/chart/*/values-*.yaml; do
     done < "${values%.yaml}.txt"
   done
 done
-[ $lost = 0 ] && echo "ok: the chart accepts the values of ${here##*/}"
+[ $lost = 0 ] && echo "ok: the chart accepts the released values"

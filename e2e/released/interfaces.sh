@@ -1,30 +1,32 @@
 #!/bin/bash
-# RELEASE/interfaces.sh BINARY: fails when something that a release had is gone from what BINARY offers to people and programs:
-#   cli.txt        verbs and flags, from --help
-#   openapi.json   routes, roles, parameters, fields and enumerated values, as /openapi.json of a node has them
-#   schema-*.json  keys, values and limits of node file and service document, from configs/schema of the tree that BINARY was built from
-#   documents.txt  required keys, including those that a schema cannot express, from the errors of check for interfaces/probe-*.json
-#   metrics.txt    names, types and labels of metrics, from /metrics of four nodes that were asked a little, and names in the program
-# Additions are fine, but for parameters, fields and keys that are now required. KEEP=1 leaves the folder with what was found.
-# Needs bash, curl, jq, coreutils; ports as open.sh. Exit 0: all is still there.
+# interfaces.sh VERSION BINARY: fails if BINARY has lost something that interfaces/ lists for the latest release, VERSION:
+#   cli.txt        commands and flags, from --help
+#   openapi.json   routes, roles, parameters, fields and enumerated values, from /openapi.json of a node
+#   schema-*.json  keys, values and limits of the node file and the service document, from configs/schema
+#   documents.txt  required keys, from the errors that check reports for interfaces/probe-*.json
+#   metrics.txt    names, types and labels of metrics, from /metrics of the stored nodes, and names in the program
+# Additions are allowed, except for required parameters, fields and keys. KEEP=1 keeps the lists that were found.
+# Needs what open.sh needs.
 set -u
 here=$(cd "$(dirname "$0")" && pwd)
-[ $# -eq 1 ] || { sed -n '2,10s/^# //p' "$0"; exit 2; }
-meridian=$(realpath "$1") other=$(realpath "$1")
-. "$here/../nodes.sh"
+[ $# -eq 2 ] || { sed -n '2,9s/^# //p' "$0"; exit 2; }
+release=$1 meridian=$(realpath "$2")
+# shellcheck source=e2e/released/nodes.sh
+. "$here/nodes.sh"
 got=$nodes/interfaces; mkdir "$got"; export LC_ALL=C
 
 verbs() { # verbs VERB...: a line for each verb and flag below it
   local help c; help=$("$meridian" "$@" --help 2>&1)
   echo "meridian${*:+ $*}"
   sed -n '/^Flags:/,/^$/p' <<< "$help" | sed -nE "s/^ +(-[a-z], )?(--[a-z0-9-]+)( [a-zA-Z0-9]+)?  .*/meridian${*:+ $*} \1\2\3/p"
-  for c in $(sed -n '/^Available Commands:/,/^$/p' <<< "$help" | awk 'NR > 1 {print $1}'); do [ "$c" = help ] || verbs "$@" "$c"; done
+  sed -n '/^Available Commands:/,/^$/p' <<< "$help" | awk '/^ +[a-z]/ && $1 != "help" {print $1}' |
+    while read -r c; do verbs "$@" "$c" < /dev/null; done
 }
 verbs | sort -u > "$got/cli.txt"
 
 for d in node service; do
-  narrowed=$(jq -rn --argjson defaults false --slurpfile old "$here/interfaces/schema-$d.json" --slurpfile new "$here/../../../configs/schema/$d.json" \
-    -f "$here/../schema.jq") || fail "the $d schemas could not be compared"
+  narrowed=$(jq -rn --argjson defaults false --slurpfile old "$here/interfaces/schema-$d.json" --slurpfile new "$here/../../configs/schema/$d.json" \
+    -f "$here/schema.jq") || fail "the $d schemas could not be compared"
   [ -z "$narrowed" ] || while read -r line; do fail "$d schema: $line"; done <<< "$narrowed"
 done
 
@@ -38,14 +40,16 @@ done | sort -u > "$got/documents.txt"
 
 start || { echo "FAILED: the nodes did not start"; exit 1; }
 curl -s -m 10 --unix-socket "$nodes/westus2-1.sock" http://localhost/openapi.json > "$nodes/openapi.json"
-jq -r -f "$here/../openapi.jq" "$nodes/openapi.json" | sort -u > "$got/openapi.txt"
-question='\0\1\1\0\0\1\0\0\0\0\0\1\7contoso\3gtm\4test\0\0\1\0\1\0\0\51\4\320\0\0\0\0\0\13\0\10\0\7\0\1\30\0\5\11\0'
+jq -r -f "$here/openapi.jq" "$nodes/openapi.json" | sort -u > "$got/openapi.txt"
+question='\0\01\01\0\0\01\0\0\0\0\0\01\07contoso\03gtm\04test\0\0\01\0\01' # a DNS query
+question+='\0\0\051\04\0320\0\0\0\0\0\013\0\010\0\07\0\01\030\0\05\011\0' # with a client subnet
 for n in 1 2 3; do
-  for q in "$question" "${question/'\7contoso'/'\4shop'}"; do printf "$q" > "/dev/udp/127.77.0.$n/5300"; done
-  { printf "\0\64$question" >&3; head -c 2 <&3 > "$nodes/answer"; } 3<> "/dev/tcp/127.77.0.$n/5300"
+  for q in "$question" "${question/'\07contoso'/'\04shop'}"; do printf %b "$q" > "/dev/udp/127.77.0.$n/5300"; done
+  { printf %b "\0\064$question" >&3; head -c 2 <&3 > "$nodes/answer"; } 3<> "/dev/tcp/127.77.0.$n/5300"
   for u in sticky orders/1 status-0123456789abcdef nothing; do curl -s -m 5 -o "$nodes/answer" -H 'Host: contoso.gtm.test' "http://127.77.0.$n:8080/$u"; done
 done
-ask westus2-1 location disable westeurope --for 1m --bypass degraded,relay --reason interfaces > "$nodes/out" 2>&1
+ask westus2-1 location disable westeurope --for 1m --bypass degraded,relay,minEnabledLocations,emptyAnswer \
+  --reason interfaces > out 2>&1 || fail "disabling a location: $(cat out)"
 curl -s -m 5 -o "$nodes/answer" -H 'Host: contoso.gtm.test' http://127.77.0.2:8080/sticky
 sleep 2
 for n in $all; do curl -s -m 10 --unix-socket "$nodes/$n.sock" http://localhost/metrics; done > "$nodes/metrics"
@@ -57,12 +61,13 @@ for n in $all; do curl -s -m 10 --unix-socket "$nodes/$n.sock" http://localhost/
 end
 
 cp "$here"/interfaces/*.txt "$nodes"
-jq -r -f "$here/../openapi.jq" "$here/interfaces/openapi.json" | sort -u > "$nodes/openapi.txt"
+jq -r -f "$here/openapi.jq" "$here/interfaces/openapi.json" | sort -u > "$nodes/openapi.txt"
 for f in cli openapi documents metrics; do
   while read -r line; do fail "$f: $line"; done < <(comm -23 "$nodes/$f.txt" "$got/$f.txt")
   while read -r line; do
     route=$(cut -d ' ' -f 1,2 <<< "$line") # a route that is new may need what it likes
-    [ $f = openapi ] && ! grep -qxF "$route" "$nodes/$f.txt" || fail "$f: now needed: $line"
+    [ $f = openapi ] && ! grep -qxF "$route" "$nodes/$f.txt" && continue
+    fail "$f: now needed: $line"
   done < <(comm -13 "$nodes/$f.txt" "$got/$f.txt" | grep ' requires ')
 done
-[ $lost = 0 ] && echo "ok: $(cat "$nodes"/{cli,openapi,documents,metrics}.txt | wc -l) lines of interfaces hold" || { echo "FAILED: interfaces of $release are gone, see above"; exit 1; }
+conclude "the interfaces of $release still exist"

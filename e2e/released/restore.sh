@@ -1,17 +1,15 @@
 #!/bin/bash
-# RELEASE/restore.sh BINARY: restores the backup that a release wrote, and compares the state of the restored node
-# with expected/, except for the files that not-restored.txt lists. Needs tar, gzip, and what open.sh needs.
+# restore.sh VERSION BINARY: restores the backup that a release wrote, and compares the state of the restored node
+# with expected/, except for the files that not-restored.txt lists. Needs what open.sh needs.
 set -u
 here=$(cd "$(dirname "$0")" && pwd)
-[ $# -eq 1 ] || { sed -n '2,3s/^# //p' "$0"; exit 2; }
-meridian=$(realpath "$1") other=$(realpath "$1")
-# shellcheck disable=SC2034 # for values.sh
+[ $# -eq 2 ] || { sed -n '2,3s/^# //p' "$0"; exit 2; }
+release=$1 meridian=$(realpath "$2")
+# shellcheck disable=SC2034 # for the readers
 restored=1
 all=alone # the backend of several APIs
 # shellcheck source=e2e/released/nodes.sh
-. "$here/../nodes.sh"
-# shellcheck source=/dev/null
-. "$here/values.sh"
+. "$here/nodes.sh"
 
 restore() { "$meridian" restore "$@" -c westus2-1.yaml > out 2>&1 || fail "restore $*: $(cat out)"; }
 
@@ -23,12 +21,12 @@ ln -s westus2-1.sock japaneast-1.sock
 
 # The restored node does not know the names of the old nodes, and shows their IDs as the authors of overrides.
 name_authors() {
-  sed -i "$(jq -r '.[] | "s/\"node\": \"\(.id)\"/\"node\": \"\(.name)\"/"' "$here/expected/nodes.json")" "$1"/*.json
+  sed -i "$(jq -r '.[] | "s/\"node\": \"\(.id)\"/\"node\": \"\(.name)\"/"' "$expected/nodes.json")" "$1"/*.json
 }
 readers+=(name_authors)
 
-restore "$here/backup.tar.gz" --data-dir "$nodes/unchanged"
-move_backup "$here/backup.tar.gz" > moved.tar.gz
+restore "$unpacked/backup.tar.gz" --data-dir "$nodes/unchanged"
+move_backup "$unpacked/backup.tar.gz" > moved.tar.gz
 restore moved.tar.gz
 mapfile -t skipped < <(grep '^[^#]' "$here/not-restored.txt")
 all="westus2-1 alone"

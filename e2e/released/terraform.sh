@@ -1,17 +1,15 @@
 #!/bin/bash
-# RELEASE/terraform.sh BINARY PROVIDER: runs the Terraform provider PROVIDER with the configuration and the state that
+# terraform.sh VERSION BINARY PROVIDER: runs the Terraform provider PROVIDER with the configuration and the state that
 # a release's provider left, against the stored nodes. Fails if the provider's schema has lost something, if a plan
 # shows a difference, or if a change cannot be applied. Needs tofu, and what open.sh needs.
 set -u
 here=$(cd "$(dirname "$0")" && pwd)
-[ $# -eq 2 ] || { sed -n '2,4s/^# //p' "$0"; exit 2; }
-meridian=$(realpath "$1") other=$(realpath "$1") provider=$(realpath "$2") all="westus2-1 westeurope-1 japaneast-1"
+[ $# -eq 3 ] || { sed -n '2,4s/^# //p' "$0"; exit 2; }
+release=$1 meridian=$(realpath "$2") provider=$(realpath "$3") all="westus2-1 westeurope-1 japaneast-1"
 # shellcheck source=e2e/released/nodes.sh
-. "$here/../nodes.sh"
-# shellcheck source=/dev/null
-. "$here/values.sh"
+. "$here/nodes.sh"
 
-cp -r "$here/terraform" workspace
+cp -r "$unpacked/terraform" workspace
 mkdir plugins
 ln -s "$provider" plugins/terraform-provider-meridian
 cat > tofurc << END
@@ -25,7 +23,7 @@ run_tofu() { tofu -chdir=workspace "$@" -no-color > out 2>&1 || { fail "tofu $*:
 # An argument may be added, but it must be optional unless its block is new too.
 compare_schema() {
   local line released=$here/interfaces/terraform.txt
-  tofu -chdir=workspace providers schema -json | jq -r -f "$here/../terraform.jq" | sort > terraform.txt
+  tofu -chdir=workspace providers schema -json | jq -r -f "$here/terraform.jq" | sort > terraform.txt
   while read -r line; do
     fail "provider schema: $line"
   done < <(comm -23 "$released" terraform.txt | grep -v ' required$')
@@ -40,13 +38,13 @@ apply_changes() {
   mv workspace/change.hcl workspace/change_override.tf
   # Concurrent edits wait for each other on the primary, and could time out on a busy machine.
   run_tofu apply -auto-approve -parallelism=1 || return
-  count=$(jq '[.resources[] | select(.mode == "managed").instances[]] | length' "$here/terraform/terraform.tfstate")
+  count=$(jq '[.resources[] | select(.mode == "managed").instances[]] | length' "$unpacked/terraform/terraform.tfstate")
   grep -q " 0 added, $count changed, 0 destroyed" out || fail "not every resource was updated in place: $(tail -40 out)"
   run_tofu plan -detailed-exitcode
   terraform_records "$nodes"
-  diff -u "$here/expected/terraform-records.txt" terraform-records.txt || fail "the record sets have changed their meaning"
+  diff -u "$expected/terraform-records.txt" terraform-records.txt || fail "the record sets have changed their meaning"
   got=$(terraform_changes)
-  [ "$got" = "$(cat "$here/terraform/changed.txt")" ] || fail "the changes did not take effect: $got"
+  [ "$got" = "$(cat "$unpacked/terraform/changed.txt")" ] || fail "the changes did not take effect: $got"
 }
 
 compare_schema

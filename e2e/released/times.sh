@@ -1,7 +1,7 @@
 # shellcheck shell=bash disable=SC2154
 # Read by nodes.sh. Stored state expires, so these functions move its times forward in a copy, and leave the rest as it
 # is. The checks then give the same result on any date.
-stopped=$(cat "$here/expected/stopped")
+stopped=$(cat "$expected/stopped")
 elapsed=$(($(date +%s%N) - stopped)) # nanoseconds
 [ -z "${AS_IS:-}" ] || elapsed=0
 
@@ -41,7 +41,7 @@ print_hex() {
   printf %b "$escaped"
 }
 
-# move_sign_ins FILE moves the start of each session by whole days, because a session lasts for a week at most.
+# move_sign_ins FILE moves the start of each session to yesterday, because a session lasts for a week at most.
 # Records are signed (cluster/record.go), so this signs them again. All must have been written by westus2-1.
 move_sign_ins() {
   local data at length record
@@ -49,7 +49,7 @@ move_sign_ins() {
   # The seed of the identity becomes an Ed25519 key in PKCS #8.
   print_hex 302e020100300506032b657004220420 > "$nodes/author.der"
   tail -c 32 "$nodes/data-westus2-1/identity.current" >> "$nodes/author.der"
-  data=$(LC_ALL=C sed "s/\"created\":\"${recorded_date}T/\"created\":\"${history_date}T/g" "$1" | to_hex)
+  data=$(LC_ALL=C sed -E "s/(\"created\":\")[-0-9]{10}/\1$(date -u -d yesterday +%F)/g" "$1" | to_hex)
   # After the header and the format, each message has a length of two bytes, an age and a record (cluster/export.go).
   for ((at = 2 * 61; at < ${#data}; at += 4 + length)); do
     length=$((2 * (0x${data:at:2} - 128 + 128 * 0x${data:at+2:2})))

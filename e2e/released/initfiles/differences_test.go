@@ -15,24 +15,23 @@ import (
 	"meridian/internal/testing/hosttest"
 )
 
-// change is a setting in which this build differs from a release, for one command line.
-type change struct{ release, command, text string }
+// change is a setting in which this build differs from the release, for one command line.
+type change struct{ command, text string }
 
 // difference is an entry of differences.yaml, which explains the fields.
 type difference struct {
-	Reason                      string
-	Releases, Commands, Changes []string
+	Reason            string
+	Commands, Changes []string
 }
 
 func readDifferences(t *testing.T) []difference {
 	decoder := yaml.NewDecoder(strings.NewReader(hosttest.Read(t, "testdata/differences.yaml")))
 	decoder.KnownFields(true)
-	var sections struct{ Breaks, Accepted []difference }
-	must(t, decoder.Decode(&sections))
-	all := slices.Concat(sections.Breaks, sections.Accepted)
+	var all []difference
+	must(t, decoder.Decode(&all))
 	for _, d := range all {
-		if d.Reason == "" || len(d.Releases) == 0 || len(d.Commands) == 0 || len(d.Changes) == 0 {
-			t.Fatalf("differences.yaml: %+v: must have reason, releases, commands and changes", d)
+		if d.Reason == "" || len(d.Commands) == 0 || len(d.Changes) == 0 {
+			t.Fatalf("differences.yaml: %+v: must have reason, commands and changes", d)
 		}
 	}
 	return all
@@ -64,11 +63,11 @@ func compare(changes []change, allowed []difference) []string {
 		for _, c := range changes {
 			command, hasCommand := findCommand(c.command)
 			text, hasChange := findChange(c.text)
-			if hasCommand && hasChange && slices.Contains(d.Releases, c.release) {
-				listed[c], used[c.release], used[command], used[text] = true, true, true, true
+			if hasCommand && hasChange {
+				listed[c], used[command], used[text] = true, true, true
 			}
 		}
-		for _, part := range slices.Concat(d.Releases, d.Commands, d.Changes) {
+		for _, part := range slices.Concat(d.Commands, d.Changes) {
 			if !used[part] {
 				stale = append(stale, fmt.Sprintf("differences.yaml: %q matches no difference; remove it from %q",
 					part, d.Reason))
@@ -76,35 +75,33 @@ func compare(changes []change, allowed []difference) []string {
 		}
 	}
 
-	unlisted := map[string]string{} // by heading
+	unlisted := map[string]string{} // by command
 	for _, c := range changes {
 		if !listed[c] {
-			unlisted[c.command+" differs from "+c.release] += "\n" + c.text
+			unlisted[c.command] += "\n" + c.text
 		}
 	}
 	var problems []string
-	for _, heading := range slices.Sorted(maps.Keys(unlisted)) {
-		problems = append(problems, heading+", and differences.yaml does not allow it:"+unlisted[heading])
+	for _, command := range slices.Sorted(maps.Keys(unlisted)) {
+		problems = append(problems, command+" differs, and differences.yaml does not allow it:"+unlisted[command])
 	}
 	return append(problems, stale...)
 }
 
 func TestCompare(t *testing.T) {
-	changes := []change{{release: "0.2.0", command: "dns", text: "a[b]:1->2"}}
+	changes := []change{{command: "dns", text: "a[b]:1->2"}}
 	for _, c := range []struct {
-		name, releases, commands, changes string
-		want                              string // the start of the first problem
+		name, commands, changes string
+		want                    string // the start of the first problem
 	}{
-		{"listed", "0.2.0", "dns", "a[b]:1->2", ""},
-		{"patterns", "0.2.0", "d*", "a[*]:1->2", ""},
-		{"other release", "0.3.0", "dns", "a[b]:1->2", "dns differs from 0.2.0"},
-		{"other command", "0.2.0", "dn", "a[b]:1->2", "dns differs from 0.2.0"},
-		{"other value", "0.2.0", "dns", "a[b]:1->3", "dns differs from 0.2.0"},
-		{"unused release", "0.2.0 0.3.0", "dns", "a[b]:1->2", `differences.yaml: "0.3.0"`},
-		{"unused command", "0.2.0", "dns gateways", "a[b]:1->2", `differences.yaml: "gateways"`},
-		{"unused change", "0.2.0", "dns", "a[b]:1->2 c:1->2", `differences.yaml: "c:1->2"`},
+		{"listed", "dns", "a[b]:1->2", ""},
+		{"patterns", "d*", "a[*]:1->2", ""},
+		{"other command", "dn", "a[b]:1->2", "dns differs"},
+		{"other value", "dns", "a[b]:1->3", "dns differs"},
+		{"unused command", "dns gateways", "a[b]:1->2", `differences.yaml: "gateways"`},
+		{"unused change", "dns", "a[b]:1->2 c:1->2", `differences.yaml: "c:1->2"`},
 	} {
-		entry := difference{"reason", strings.Fields(c.releases), strings.Fields(c.commands), strings.Fields(c.changes)}
+		entry := difference{"reason", strings.Fields(c.commands), strings.Fields(c.changes)}
 		got := strings.Join(compare(changes, []difference{entry}), "\n")
 		if !strings.HasPrefix(got, c.want) || c.want == "" && got != "" {
 			t.Errorf("%s: got %q, want %q", c.name, got, c.want)

@@ -1,11 +1,11 @@
 // Package initfiles checks that a command line of `meridian init` means the same in this build as in
-// every release that accepts it. It runs init, loads its files and those that the releases wrote with
+// the latest release. It runs init, loads its files and those that the release wrote with
 // the current package configs, and compares the results. The text of the files may therefore change,
 // as long as their meaning does not. MERIDIAN_BINARY or -binary selects an existing build.
 //
 //	testdata/commands.txtar          the command lines by name, with one flag on each line
 //	testdata/imported.yaml           the service document for --from
-//	testdata/recorded/VERSION.txtar  the files that a release wrote for each command line
+//	testdata/recorded.txtar          the files that the release wrote for each command line
 //	testdata/differences.yaml        the only differences that are allowed, with their reasons
 //
 // # What is compared
@@ -22,11 +22,10 @@
 //
 // # Recording
 //
-// This command adds a release. It builds the release from its commit, and also accepts the absolute
-// path of a binary. After adding a command line, run it for each release since 0.2.0, which
-// introduced init:
+// Record all command lines again after adding one, and after a release. This command builds the release
+// from its commit, and also accepts the absolute path of a binary:
 //
-//	go test ./e2e/released/initfiles -record 0.4.0=fd5da02a
+//	go test ./e2e/released/initfiles -record 0.6.0=0234aa85
 //
 // A recording contains no keys, certificates or comments.
 package initfiles

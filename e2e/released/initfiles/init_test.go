@@ -6,7 +6,6 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"flag"
-	"fmt"
 	"io/fs"
 	"maps"
 	"os"
@@ -25,7 +24,10 @@ import (
 	"meridian/internal/testing/hosttest"
 )
 
-const root = "../../.."
+const (
+	root          = "../../.."
+	recordingFile = "testdata/recorded.txtar"
+)
 
 var (
 	record = flag.String("record", "", "record a release instead of testing, given as VERSION=COMMIT or VERSION=BINARY")
@@ -45,21 +47,12 @@ func TestInit(t *testing.T) {
 		return
 	}
 	binary := buildUnderTest(t)
-	recordings := readRecordings(t, commands)
+	recorded := readRecording(t, commands)
 	var changes []change
 	for _, name := range slices.Sorted(maps.Keys(commands)) {
-		current, err := runInit(t, binary, commands[name])
-		if err != nil {
-			t.Fatalf("%s: %v", name, err)
-		}
-		if len(recordings[name]) == 0 {
-			t.Errorf("%s: no release accepts this command line", name)
-		}
-		got := settingsOf(t, name, current)
-		for _, r := range recordings[name] {
-			for _, text := range diff(settingsOf(t, name+" of "+r.version, r.files), got) {
-				changes = append(changes, change{release: r.version, command: name, text: text})
-			}
+		want := settingsOf(t, name+" of the release", recorded[name])
+		for _, text := range diff(want, settingsOf(t, name, runInit(t, binary, commands[name]))) {
+			changes = append(changes, change{command: name, text: text})
 		}
 	}
 	for _, problem := range compare(changes, readDifferences(t)) {
@@ -82,9 +75,8 @@ type files map[string]string
 // listing is the entry of files with the mode of each file, and the hosts of each certificate.
 const listing = "files"
 
-// runInit runs a command line, and returns the listing and the YAML files. If init fails, the error
-// contains its output.
-func runInit(t *testing.T, binary, flags string) (files, error) {
+// runInit runs a command line, and returns the listing and the YAML files.
+func runInit(t *testing.T, binary, flags string) files {
 	dir := hosttest.Folder(t)
 	certificate := certtest.NewCA(t, "CA").Issue("shop", func(c *x509.Certificate) {
 		c.DNSNames, c.IPAddresses = []string{"shop.example.com"}, nil
@@ -99,14 +91,10 @@ func runInit(t *testing.T, binary, flags string) (files, error) {
 	}
 	cmd := exec.CommandContext(t.Context(), binary, args...)
 	cmd.Dir = dir
-	out, err := cmd.CombinedOutput()
-	if cmd.ProcessState == nil {
-		t.Fatalf("starting init: %v", err)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %v\n%s", cmd, err, out)
 	}
-	if err != nil {
-		return nil, fmt.Errorf("running init: %w\n%s", err, out)
-	}
-	return readWritten(t, filepath.Join(dir, "written")), nil
+	return readWritten(t, filepath.Join(dir, "written"))
 }
 
 func readWritten(t *testing.T, dir string) files {
@@ -137,8 +125,7 @@ func readWritten(t *testing.T, dir string) files {
 	return out
 }
 
-// recordRelease writes each command line as NAME, and its files as NAME/FILE if the release accepts it.
-// The comment of the archive has the errors of the other command lines.
+// recordRelease writes each command line as NAME, and its files as NAME/FILE.
 func recordRelease(t *testing.T, commands files) {
 	version, binary, ok := strings.Cut(*record, "=")
 	if !ok {
@@ -151,51 +138,33 @@ func recordRelease(t *testing.T, commands files) {
 	archive := &txtar.Archive{Comment: []byte("Recorded from Meridian " + version + ". Do not edit.\n")}
 	for _, name := range slices.Sorted(maps.Keys(commands)) {
 		archive.Files = append(archive.Files, txtar.File{Name: name, Data: []byte(commands[name])})
-		written, err := runInit(t, binary, commands[name])
-		if err != nil {
-			archive.Comment = fmt.Appendf(archive.Comment, "\nRejects %s: %v", name, err)
-		}
+		written := runInit(t, binary, commands[name])
 		for _, file := range slices.Sorted(maps.Keys(written)) {
 			data := comments.ReplaceAll([]byte(written[file]), nil)
 			archive.Files = append(archive.Files, txtar.File{Name: name + "/" + file, Data: data})
 		}
 	}
-	must(t, os.WriteFile("testdata/recorded/"+version+".txtar", txtar.Format(archive), 0o644))
+	must(t, os.WriteFile(recordingFile, txtar.Format(archive), 0o644))
 }
 
-// recording holds the files that one release wrote for one command line.
-type recording struct {
-	version string
-	files   files
-}
-
-// readRecordings returns the recordings of the releases that accept each command line.
-func readRecordings(t *testing.T, commands files) map[string][]recording {
-	entries, err := os.ReadDir("testdata/recorded")
-	must(t, err)
-	out := map[string][]recording{}
-	for _, entry := range entries {
-		version := strings.TrimSuffix(entry.Name(), ".txtar")
-		recorded, written := files{}, map[string]files{}
-		for path, text := range readArchive(t, "testdata/recorded/"+entry.Name()) {
-			name, file, isFile := strings.Cut(path, "/")
-			switch {
-			case !isFile:
-				recorded[name] = text
-			case written[name] == nil:
-				written[name] = files{file: text}
-			default:
-				written[name][file] = text
-			}
-		}
-		if !maps.Equal(recorded, commands) {
-			t.Fatalf("the recording of %s has other command lines; record it again with -record", version)
-		}
-		for name, f := range written {
-			out[name] = append(out[name], recording{version, f})
+// readRecording returns the files that the release wrote for each command line.
+func readRecording(t *testing.T, commands files) map[string]files {
+	recorded, written := files{}, map[string]files{}
+	for path, text := range readArchive(t, recordingFile) {
+		name, file, isFile := strings.Cut(path, "/")
+		switch {
+		case !isFile:
+			recorded[name] = text
+		case written[name] == nil:
+			written[name] = files{file: text}
+		default:
+			written[name][file] = text
 		}
 	}
-	return out
+	if !maps.Equal(recorded, commands) {
+		t.Fatal("the recording has other command lines; record it again with -record")
+	}
+	return written
 }
 
 func readArchive(t *testing.T, name string) files {

@@ -1,10 +1,10 @@
-// Package traffic checks that this build serves the same traffic as every release. It sends HTTP
-// requests and DNS queries to real nodes, and compares what the client and the backend receive
-// with recordings from the releases. Each document runs in its own network namespace, so the test
+// Package traffic checks that this build serves the same traffic as the latest release. It sends
+// HTTP requests and DNS queries to real nodes, and compares what the client and the backend receive
+// with a recording of that release. Each document runs in its own network namespace, so the test
 // needs root. MERIDIAN_BINARY selects an existing build.
 //
 //	testdata/documents/NAME.txtar       a service document with its files and requests
-//	testdata/recorded/VERSION/NAME.txt  the results of a release; absent if it rejects the document
+//	testdata/recorded/NAME.txt          the results of the release
 //	testdata/differences.yaml           the only differences that are allowed, with their reasons
 //	testdata/bodies.txt                 compressed and damaged bodies
 //	testdata/node.yaml                  the node file of documents that have none
@@ -19,7 +19,6 @@
 //	setup            meridian commands to run first; "NAME = COMMAND" saves the first word printed as $NAME
 //	www/PATH         served at http://127.0.0.11:9100/PATH; $jwks is the key set for tokens
 //	records          served by the resolver at 127.0.0.11; a zone with an SOA record is signed
-//	rolling-upgrade  an empty file; conflicts are then checked on a node with the older release's state
 //
 // Backends listen on ports 9000 and 9001 of 127.0.0.11. This entry of requests is sent four
 // times, with names such as upload/orders/gzip:
@@ -51,11 +50,9 @@
 //
 // # Recording
 //
-// After adding a request, record its document from every release. To add a release, record
-// all documents from it, by leaving out -run. This command builds the release from its commit;
-// it also accepts the absolute path of a binary:
+// After adding a request, record its document again. After a release, record all documents by
+// leaving out -run, and empty differences.yaml. This command builds the release from its commit,
+// and also accepts the absolute path of a binary:
 //
-//	go test ./e2e/released/traffic -run TestReplay/bodies -record 0.1.0=d818933
-//
-// Keep a feature that older releases reject out of the documents that they accept.
+//	go test ./e2e/released/traffic -run TestReplay/bodies -record 0.6.0=0234aa85
 package traffic

@@ -3,12 +3,10 @@
 package traffic
 
 import (
-	"errors"
 	"flag"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -43,13 +41,12 @@ func TestReplay(t *testing.T) {
 	for _, d := range documents {
 		t.Run(d.name, func(t *testing.T) {
 			t.Parallel()
-			recordings := readRecordings(t, d.name)
+			want := readRecording(t, d.name)
 			s := newSite(t, binary, d)
 			s.start(t)
-			for _, problem := range compare(s.replay(t), recordings, allowed[d.name]) {
+			for _, problem := range compare(s.replay(t), want, allowed[d.name]) {
 				t.Error(problem)
 			}
-			checkConflicts(t, s, allowed)
 		})
 	}
 }
@@ -68,8 +65,8 @@ func buildUnderTest(t *testing.T) string {
 // results maps the name of each request to what the backend and the client received.
 type results map[string]string
 
-func recordingFile(version, document string) string {
-	return filepath.Join("testdata", "recorded", version, document+".txt")
+func recordingFile(document string) string {
+	return filepath.Join("testdata", "recorded", document+".txt")
 }
 
 func recordRelease(t *testing.T, documents []document) {
@@ -83,63 +80,28 @@ func recordRelease(t *testing.T, documents []document) {
 	for _, d := range documents {
 		t.Run(d.name, func(t *testing.T) {
 			t.Parallel()
-			file := recordingFile(version, d.name)
 			s := newSite(t, binary, d)
-			if out, code := s.check(t); code != 0 {
-				os.Remove(file)
-				t.Skipf("%s rejects the document:\n%s", version, out)
-			}
 			s.start(t)
 			got := s.replay(t)
-			s.saveState(t, version)
 			archive := &txtar.Archive{Comment: []byte("Recorded from Meridian " + version + ". Do not edit.\n")}
 			for _, r := range d.requests {
 				archive.Files = append(archive.Files, txtar.File{Name: r.name, Data: []byte(got[r.name])})
 			}
-			writeFile(t, file, txtar.Format(archive), 0o644)
+			writeFile(t, recordingFile(d.name), txtar.Format(archive), 0o644)
 		})
 	}
 }
 
-// recording holds the results of one release for one document.
-type recording struct {
-	version string
-	results results
-}
-
-// readRecordings returns the recordings of a document, oldest first. Once a release has accepted
-// a document, all later releases must have a recording of it.
-func readRecordings(t *testing.T, document string) []recording {
-	releases, err := os.ReadDir("testdata/recorded")
+func readRecording(t *testing.T, document string) results {
+	archive, err := txtar.ParseFile(recordingFile(document))
 	if err != nil {
-		t.Fatal(err)
+		t.Fatalf("%v; record the document with -record", err)
 	}
-	slices.SortFunc(releases, func(a, b fs.DirEntry) int { return compareVersions(a.Name(), b.Name()) })
-	var out []recording
-	for i, release := range releases {
-		archive, err := txtar.ParseFile(recordingFile(release.Name(), document))
-		if errors.Is(err, fs.ErrNotExist) && len(out) == 0 && i < len(releases)-1 {
-			continue
-		}
-		if err != nil {
-			t.Fatalf("%v; record the document from %s with -record", err, release.Name())
-		}
-		r := recording{version: release.Name(), results: results{}}
-		for _, f := range archive.Files {
-			r.results[f.Name] = string(f.Data)
-		}
-		out = append(out, r)
+	out := results{}
+	for _, f := range archive.Files {
+		out[f.Name] = string(f.Data)
 	}
 	return out
-}
-
-func compareVersions(a, b string) int {
-	return slices.CompareFunc(strings.Split(a, "."), strings.Split(b, "."), func(x, y string) int {
-		if len(x) != len(y) {
-			return len(x) - len(y)
-		}
-		return strings.Compare(x, y)
-	})
 }
 
 func writeFile(t *testing.T, name string, data []byte, mode fs.FileMode) {

@@ -69,22 +69,21 @@ func (s *site) nodeFiles() []string {
 
 // start runs the mocks and the nodes, and returns when the results no longer depend on time.
 func (s *site) start(t *testing.T) {
+	if out, code := s.run(t, append([]string{"check", "service.yaml"}, s.nodeFiles()...)...); code != 0 {
+		t.Fatalf("check: got exit code %d, want 0\n%s", code, out)
+	}
 	s.startMocks(t)
 	var addresses []netip.AddrPort
 	for _, file := range s.nodeFiles() {
 		var config struct{ Admin struct{ Listen string } }
 		must(t, yaml.Unmarshal([]byte(s.files[file]), &config))
 		addresses = append(addresses, netip.MustParseAddrPort(config.Admin.Listen))
-		s.startNode(t, file)
+		s.nodes = append(s.nodes, hosttest.StartCommand(t, s.command(t.Context(), "serve", "--config", file)))
 	}
 	for _, address := range addresses {
 		s.await(t, "all health checks have a result", func() (bool, string) { return s.settled(t, address, addresses) })
 	}
 	s.runSetup(t)
-}
-
-func (s *site) startNode(t *testing.T, file string) {
-	s.nodes = append(s.nodes, hosttest.StartCommand(t, s.command(t.Context(), "serve", "--config", file)))
 }
 
 // await polls a condition, and fails early if a node exits.
@@ -163,10 +162,6 @@ func (s *site) run(t *testing.T, args ...string) (string, int) {
 		t.Fatal(err)
 	}
 	return string(out) + stderr.String(), cmd.ProcessState.ExitCode()
-}
-
-func (s *site) check(t *testing.T) (string, int) {
-	return s.run(t, append([]string{"check", "service.yaml"}, s.nodeFiles()...)...)
 }
 
 // get calls the admin API, and reports whether the status is 200.

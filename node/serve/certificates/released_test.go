@@ -1,8 +1,12 @@
 package certificates
 
 import (
+	"archive/tar"
+	"compress/gzip"
+	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -11,10 +15,10 @@ import (
 	"meridian/node/nodetest"
 )
 
-// TestReleasedAccount opens the ACME account that f9226ea9 stored. No command
+// TestReleasedAccount opens the ACME account that 0.2.0 stored. No command
 // shows an account, so the scripts in e2e/released cannot check it.
 func TestReleasedAccount(t *testing.T) {
-	const released, directory = "../../../e2e/released/f9226ea9/nodes/", "https://127.77.0.7:14000/dir"
+	const directory = "https://127.77.0.7:14000/dir"
 	check := func(err error) {
 		t.Helper()
 		if err != nil {
@@ -22,10 +26,22 @@ func TestReleasedAccount(t *testing.T) {
 		}
 	}
 	dir := t.TempDir()
-	for _, name := range []string{"secrets.key", "data-japaneast-1/certificates.current"} {
-		data, err := os.ReadFile(released + name)
+	file, err := os.Open("../../../e2e/released/stored/0.2.0.tar.gz")
+	check(err)
+	defer file.Close()
+	uncompressed, err := gzip.NewReader(file)
+	check(err)
+	archive := tar.NewReader(uncompressed)
+	wanted := []string{"./nodes/secrets.key", "./nodes/data-japaneast-1/certificates.current"}
+	for copied := 0; copied < len(wanted); {
+		header, err := archive.Next()
 		check(err)
-		check(os.WriteFile(filepath.Join(dir, filepath.Base(name)), data, 0o600))
+		if slices.Contains(wanted, header.Name) {
+			data, err := io.ReadAll(archive)
+			check(err)
+			check(os.WriteFile(filepath.Join(dir, filepath.Base(header.Name)), data, 0o600))
+			copied++
+		}
 	}
 	keys, err := nodefile.ReadSecretsKeys(filepath.Join(dir, "secrets.key"))
 	check(err)

@@ -1,6 +1,0 @@
-<policies>
-  <inbound>
-    <base />
-    <quota-by-key calls="3" renewal-period="2000000000" first-period-start="2026-01-01T00:00:00Z" counter-key="period" />
-  </inbound>
-</policies>

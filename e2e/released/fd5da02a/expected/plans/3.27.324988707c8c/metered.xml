@@ -1,6 +1,0 @@
-<policies>
-  <inbound>
-    <base />
-    <quota calls="3" renewal-period="0" />
-  </inbound>
-</policies>
