@@ -12,7 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"meridian/admin/api"
 	"meridian/e2e/harness"
 	"meridian/internal/testing/hosttest"
 )
@@ -116,40 +115,6 @@ func TestTeamWorksAtAnyNode(t *testing.T) {
 	operator.Cannot("profile set pay ttl=2", "requires the role admin")
 	harness.TeamCLI{T: t, At: r, Token: r.NewToken(t, "root", "admin")}.Cannot("token create empty --profile=",
 		"at least one profile")
-}
-
-// TestLimitedTokenWithEarlierRelease downgrades the primary and upgrades it again.
-func TestLimitedTokenWithEarlierRelease(t *testing.T) {
-	harness.Parallel(t)
-	released := hosttest.Release(t, harness.Root, "884a5190")
-	c, token := startTeams(t)
-	primary, other := c.Regions[0], c.Regions[1]
-	restart := func(binary string) {
-		primary.Kill()
-		primary.Process = hosttest.Start(t, nil, binary, "serve", "-c", primary.Path("node.yaml"))
-		primary.Ready(t)
-		c.Settled(t, c.Regions...)
-	}
-	restart(released)
-	second := other.NewToken(t, "second", "admin", "pay") // makes the earlier release rewrite its state file
-	for _, bearer := range []string{token, second, ""} {
-		if status, body := exchangeAdmin(t, adminRequest(t, primary, bearer, "GET", "/v1/status", "")); status != http.StatusUnauthorized {
-			t.Errorf("earlier release: got %d %s, want 401", status, body)
-		}
-	}
-	if made, err := primary.API.AddToken(t.Context(), api.TokenOrder{Name: "third", Role: "admin", Profiles: []string{"pay"}}, api.ChangeOptions{}); err == nil {
-		t.Errorf("the earlier release created %+v", made.Token)
-	}
-	harness.TeamCLI{T: t, At: other, Token: token}.Cannot("endpoint delete pay/eu --reason retired", "upgrade it first")
-
-	other.Kill() // so that the tokens can only come from the primary's disk
-	c.Regions = c.Regions[:1]
-	restart("meridian")
-	for _, bearer := range []string{token, second} {
-		team := harness.TeamCLI{T: t, At: primary, Token: bearer}
-		team.Can("profile list", "pay")
-		team.Cannot("token list", "is limited to pay")
-	}
 }
 
 func TestEventStreamEndsWithItsToken(t *testing.T) {

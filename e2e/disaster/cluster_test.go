@@ -69,7 +69,6 @@ type node struct {
 	address string
 	private string // the address that it binds, if it is behind NAT
 	machine hosttest.Namespace
-	binary  string   // empty for the current build
 	bgp     *speaker // nil without BGP
 }
 
@@ -85,12 +84,6 @@ func prepareCluster(t *testing.T, s setup) *cluster {
 	command[2] = conf
 	for _, r := range c.regions {
 		c.nodes = append(c.nodes, r.nodes...)
-	}
-	if s.release != "" {
-		command[0] = hosttest.Release(t, root, s.release)
-		for _, n := range c.nodes {
-			n.binary = command[0]
-		}
 	}
 	steps := hosttest.Run(t, c.internet.Command(command...)...)
 	if s.services {
@@ -133,7 +126,7 @@ func startCluster(t *testing.T, s setup) *cluster {
 	c := prepareCluster(t, s)
 	for i, n := range c.nodes {
 		c.startNode(t, n)
-		if i == 0 || s.release != "" { // the votes of an earlier release depend on the age of each node
+		if i == 0 {
 			hosttest.Eventually(t, startTime, "starting "+n.address, func() (bool, string) {
 				_, err := n.admin(t).Status(t.Context())
 				return err == nil, fmt.Sprint(err)
@@ -156,7 +149,7 @@ func (c *cluster) dirOf(n *node) string { return filepath.Join(c.dir, n.address)
 func (c *cluster) startNode(t *testing.T, n *node) {
 	p := hosttest.Machine{
 		Namespace: n.machine, Dir: c.dirOf(n), Resolver: n.region.client,
-		TrustStore: filepath.Join(c.dir, trustStore), Binary: n.binary,
+		TrustStore: filepath.Join(c.dir, trustStore),
 	}.StartNode(t)
 	n.Process = p
 	n.linkSocket(t)

@@ -14,7 +14,7 @@
 //
 // The rows in steeringrows_test.go need more traffic, which the clients in load_test.go send.
 // The rows in singleactive_test.go are judged by the logs of the applications instead.
-// Those in databaserows_test.go add PostgreSQL, and those in upgraderows_test.go start with an earlier release.
+// Those in databaserows_test.go add PostgreSQL.
 // The rows in realrows_test.go use unmodified libraries and browsers, which realclients_test.go starts.
 // The rows in bgprows_test.go add BIRD routers, which move addresses between regions.
 // With -sample, only the rows that selection_test.go chooses are run.

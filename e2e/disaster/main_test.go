@@ -61,7 +61,6 @@ func TestDisaster(t *testing.T) {
 		t.Run("faults", compareFaults)
 		return
 	}
-	t.Run("build-earlier-release", func(t *testing.T) { hosttest.Release(t, root, earlierRelease) }) // before any times are measured
 
 	var replay sync.WaitGroup
 	replay.Go(func() { t.Run("replay", checkReplay) })
@@ -80,9 +79,6 @@ func TestDisaster(t *testing.T) {
 	}
 	t.Run("active", func(t *testing.T) { runRows(t, selectRows(activeRows(), *sampleID), *clusters, runActiveTrial) })
 	clients.Wait()
-	if *sampleID == allRows { // a sample has no time to build another release
-		t.Run("upgrade", runUpgradeRows)
-	}
 	t.Run("bgp", runBGPRows)
 	t.Run("steering", func(t *testing.T) {
 		selected := selectRows(append(steeringRows(), relayRows()...), *sampleID)

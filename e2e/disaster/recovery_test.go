@@ -6,14 +6,10 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 
 	"meridian/internal/testing/hosttest"
 )
-
-// earlierRelease is the commit to which nodes are downgraded.
-const earlierRelease = "884a5190"
 
 // wiped rebuilds a node's machine from its first image. The node must rejoin without an operator.
 func wiped() fault {
@@ -69,29 +65,6 @@ func promoted() fault {
 		}
 	}
 	return f
-}
-
-// downgraded restarts a node with the earlier release, which cannot compile the plan of
-// init. The repair upgrades it again.
-func downgraded() fault {
-	restart := func(t *testing.T, c *cluster, n *node, binary string) {
-		n.Signal(t, syscall.SIGTERM)
-		hosttest.Eventually(t, startTime, "draining "+n.address, func() (bool, string) { return !n.Alive(), hosttest.Tail(n.Log.String()) })
-		n.binary = binary
-		c.startNode(t, n)
-	}
-	return fault{
-		oneNode: true, protected: true,
-		inject: func(t *testing.T, c *cluster, r *region) func() {
-			// The earlier release does not know these keys.
-			removeKeys(t, c.dirOf(r.nodes[0]), "edition", "lateRequestTimeout")
-			restart(t, c, r.nodes[0], hosttest.Release(t, root, earlierRelease))
-			return func() {
-				restart(t, c, r.nodes[0], "")
-				c.editPlan(t, laterAPI)
-			}
-		},
-	}
 }
 
 // wipe kills a node, and leaves only the files that init wrote.

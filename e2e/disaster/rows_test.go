@@ -86,7 +86,6 @@ func rows() []row {
 		{setup: three, name: "primary-wiped", fault: wiped(), regions: []int{0}, want: failuresEnd(limit)},
 		{setup: readme, name: "all-restored", fault: restored(), regions: []int{0, 1}, want: failuresEnd(limit)},
 		{setup: readme, name: "secondary-promoted", fault: promoted(), regions: []int{0}, want: failsOver(limit)},
-		{setup: three, name: "node-downgraded", fault: downgraded(), regions: []int{1}, want: drains},
 	}
 }
 

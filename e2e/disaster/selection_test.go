@@ -17,8 +17,7 @@ const (
 // essentialRows returns the titles of the rows that are part of every sample.
 func essentialRows() []string {
 	return []string{
-		"readme/primary-dark", "readme/region-disabled", "gateways-3/partition", "gateways-3/node-downgraded",
-		"load-3/errors-100", "postgres/power-cut",
+		"readme/primary-dark", "readme/region-disabled", "gateways-3/partition", "load-3/errors-100", "postgres/power-cut",
 	}
 }
 

@@ -36,7 +36,6 @@ type setup struct {
 
 	database   databaseKind
 	healthPath string // the application's health check, if it is not init's default
-	release    string // the commit whose binary runs init and the nodes; empty for the current build
 }
 
 // place is a region's name and an address that the built-in location table puts near it.
@@ -141,20 +140,11 @@ func setTTL(t *testing.T, dir string, ttl int) {
 
 // shortenStops turns lateRequestTimeout off in the node files, so that a stopping node waits only for the TTL.
 func shortenStops(t *testing.T, dir string) {
-	removeKeys(t, dir, "lateRequestTimeout")
+	setting := regexp.MustCompile(`(?m)^ *lateRequestTimeout: .*\n`)
 	files, _ := filepath.Glob(dir + "/*.yaml") // the pattern is valid
 	for _, file := range files {
-		text := strings.Replace(hosttest.Read(t, file), "\ngateway:\n", "\ngateway:\n  lateRequestTimeout: 0s\n", 1)
-		hosttest.Write(t, dir, filepath.Base(file), text)
-	}
-}
-
-// removeKeys removes the lines that set the keys from the YAML files in dir.
-func removeKeys(t *testing.T, dir string, keys ...string) {
-	lines := regexp.MustCompile(`(?m)^ *(` + strings.Join(keys, "|") + `): .*\n`)
-	files, _ := filepath.Glob(dir + "/*.yaml") // the pattern is valid
-	for _, file := range files {
-		text := lines.ReplaceAllString(hosttest.Read(t, file), "")
+		text := setting.ReplaceAllString(hosttest.Read(t, file), "")
+		text = strings.Replace(text, "\ngateway:\n", "\ngateway:\n  lateRequestTimeout: 0s\n", 1)
 		hosttest.Write(t, dir, filepath.Base(file), text)
 	}
 }

@@ -33,6 +33,8 @@ const (
 	writeTimeout = 40 * time.Second
 	// failbackTime is longer than an automatic failback takes once a region is healthy again.
 	failbackTime = 15 * time.Second
+	// takeoverTime is longer than a majority needs to replace a location whose application is down.
+	takeoverTime = 25 * time.Second
 )
 
 // activeRow is a situation for a profile with singleActive. Clients use every gateway, whatever DNS says.
@@ -245,23 +247,17 @@ func (tr *activeTrial) wantNoFailures(t *testing.T, requests samples) {
 // restart restarts a node, which must not fail the requests at the other gateways.
 func (tr *activeTrial) restart(t *testing.T, n *node) {
 	start := time.Now()
-	tr.stopAndStart(t, n)
+	n.Signal(t, syscall.SIGTERM)
+	hosttest.Eventually(t, 20*time.Second, "stopping "+n.address, func() (bool, string) {
+		return !n.Alive(), "it is running"
+	})
+	tr.startNode(t, n)
 	hosttest.Eventually(t, startTime, "restarting "+n.address, func() (bool, string) {
 		status, err := n.admin(t).Status(t.Context())
 		return err == nil && status.Serving, fmt.Sprint(err, status.Problems)
 	})
 	<-time.After(2 * longestWrite)
 	tr.wantNoFailures(t, tr.endedRequests(t, start).where(func(s sample) bool { return !s.uses([]string{n.address}) }))
-}
-
-// stopAndStart stops a node gracefully, and starts it with the current build.
-func (tr *activeTrial) stopAndStart(t *testing.T, n *node) {
-	n.Signal(t, syscall.SIGTERM)
-	hosttest.Eventually(t, 20*time.Second, "stopping "+n.address, func() (bool, string) {
-		return !n.Alive(), "it is running"
-	})
-	n.binary = ""
-	tr.startNode(t, n)
 }
 
 // dialGateway returns a connection that is closed when ctx ends, because a write to a dark region can block for 15 minutes.
@@ -344,10 +340,6 @@ func witnessRegion() *region {
 // prepareSingleActive shortens the TTL, for which a stopping node waits, and adds the checks for Patroni.
 func (c *cluster) prepareSingleActive(t *testing.T, dir string) {
 	shortenStops(t, dir)
-	if c.release != "" { // it has no profileDefaults
-		hosttest.Write(t, dir, "service.yaml", replace(t, hosttest.Read(t, dir+"/service.yaml"), "ttl: 10", "ttl: 3"))
-		return
-	}
 	setTTL(t, dir, 3)
 	if c.database == promotedByPatroni {
 		c.addPrimaryChecks(t, dir)

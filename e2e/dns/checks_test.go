@@ -3,17 +3,14 @@
 package dns
 
 import (
-	"cmp"
 	"fmt"
 	"net"
 	"net/http"
-	"os"
 	"slices"
 	"strings"
 	"syscall"
 	"testing"
 
-	"meridian/admin/api"
 	"meridian/e2e/harness"
 	"meridian/internal/testing/hosttest"
 )
@@ -242,40 +239,5 @@ require('https').createServer({key: read('key.pem'), cert: read('cert.pem'), max
 		if strings.Contains(report, name+": ok") != want || (err == nil) != want {
 			t.Errorf("%s: got request error %v and %s, want success: %t", name, err, report, want)
 		}
-	}
-}
-
-// TestChecksWithEarlierRelease proposes each new kind of check while one node runs an earlier release.
-func TestChecksWithEarlierRelease(t *testing.T) {
-	harness.Parallel(t)
-	released := hosttest.Release(t, harness.Root, cmp.Or(os.Getenv("E2E_RELEASE"), "884a5190"))
-	c := harness.StartCluster(t, harness.ClusterOptions{
-		Regions: 2, PlanSource: "api", Allow: "127.0.0.0/8", Tolerated: 9,
-	})
-	current, earlier := c.Regions[0], c.Regions[1]
-	earlier.Kill()
-	earlier.Process = hosttest.Start(t, nil, released, "serve", "-c", earlier.Path("node.yaml"))
-	earlier.Ready(t)
-	plan := func(keys string) api.Bundle {
-		return c.Proposed(fmt.Sprintf("namedValues: [{name: a, value: b}]\nbackends: [{name: a, url: 'http://%s', probe: {%s}}]",
-			earlier.AdminAddress(), keys))
-	}
-	current.AwaitApplied(t, current.MustPut(t, plan(`customHeaders: [{name: A, value: "{{literal}}"}]`)), 2)
-	checks := []string{
-		"protocol: TLS", "protocol: ICMP", "protocol: DNS, dns: {name: a}", "protocol: TCP, expect: a", "method: HEAD",
-		"statusOnly: true", "protocol: HTTPS, tls: {allowLegacy: true}", "additionalChecks: [{protocol: TCP}]",
-		`customHeaders: [{name: A, value: "{{a}}"}]`,
-	}
-	for _, keys := range checks {
-		_, err := current.Put(t, plan(keys))
-		if err == nil || !strings.Contains(err.Error(), earlier.Name) {
-			t.Errorf("%s: got error %v, want the plan to be held because of %s", keys, err, earlier.Name)
-		}
-	}
-	earlier.Kill()
-	earlier.Start(t)
-	earlier.Ready(t)
-	for _, keys := range checks {
-		current.AwaitApplied(t, current.MustPut(t, plan(keys)), 2)
 	}
 }

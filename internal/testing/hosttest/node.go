@@ -18,7 +18,6 @@ type Machine struct {
 	Dir        string // contains node.yaml, and keeps the node's data between starts
 	Resolver   string // IP address for /etc/resolv.conf
 	TrustStore string // PEM file with the system's root certificates
-	Binary     string // defaults to meridian on PATH
 }
 
 // bootScript runs in the mount namespace that `ip netns exec` creates. /etc/resolv.conf
@@ -31,13 +30,13 @@ mkdir /run/meridian
 resolv=$(readlink -m /etc/resolv.conf)
 case $resolv in /run/*) install -D /dev/null "$resolv"; esac
 mount --bind resolv.conf "$resolv"
-exec "${1:-meridian}" serve -c node.yaml`
+exec meridian serve -c node.yaml`
 
 // StartNode starts the machine's node. The test fails if the node logs a panic.
 func (m Machine) StartNode(t *testing.T) *Process {
 	t.Helper()
 	Write(t, m.Dir, "resolv.conf", "nameserver "+m.Resolver+"\n", "boot", bootScript)
-	args := m.Namespace.Command("sh", "-e", m.Dir+"/boot", m.Binary)
+	args := m.Namespace.Command("sh", "-e", m.Dir+"/boot")
 	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Dir, cmd.Env = m.Dir, []string{"PATH=" + os.Getenv("PATH"), "SSL_CERT_FILE=" + m.TrustStore}
 	p := StartCommand(t, cmd)
