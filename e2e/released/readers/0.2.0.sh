@@ -20,9 +20,9 @@ services() {
   ask westeurope-1 notify list --query "notifications[].{name:name,type:type,events:events,locations:locations}" > "$out/notifications.json"
   ask westeurope-1 notify list --query "notifications[?name=='tickets'].failingSince" > "$out/notification-failure.json"
   ask westus2-1 token list --query "tokens[?name=='lego'].{name:name,role:role,names:names,by:by,createdAt:createdAt}" > "$out/record-token.json"
-  ask japaneast-1 record list --query 'records[].{name:name,text:text,ttl:ttl,by:by}' > "$out/timed-records.json"
+  ask japaneast-1 certificate challenge list --query 'records[].{name:name,text:text,ttl:ttl,by:by}' > "$out/timed-records.json"
   for n in 1 2 3; do for c in _acme-challenge.www _acme-challenge.update _acme-challenge.deleted; do
     { echo "127.77.0.$n $c"; dig +short -p 5300 @127.77.0.$n $c.gtm.test TXT | sort; } | paste -sd ' '
   done; done > "$out/timed-txt.txt"
-  left txt "$(ask westus2-1 record list --query "records[?text=='first'].expiresAt | [0]")" >> "$out/left.txt"
+  left txt "$(ask westus2-1 certificate challenge list --query "records[?text=='first'].expiresAt | [0]")" >> "$out/left.txt"
 }
