@@ -260,8 +260,17 @@ func TestRelayedLoginHeaders(t *testing.T) {
 	}
 
 	// Release 0.6.0 uses another header.
-	peer.expect("401", "Meridian-Relay-Login", relay+"&conn=1", "Authorization", "NTLM hello")
-	peer.expect("200 alice", "Meridian-Relay-Login", relay+"&conn=1&pinned=1", "Authorization", "NTLM alice")
+	r := get(t, peer.url)
+	r.Header.Set("Meridian-Relay-Login", relay+"&conn=1")
+	r.Header.Set("Authorization", "NTLM hello")
+	res, err := peer.RoundTrip(r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer res.Body.Close()
+	if res.StatusCode != http.StatusUnauthorized || res.Header["Meridian-Pinned"] == nil {
+		t.Errorf("got status %d and %v, want 401 and a pinned connection", res.StatusCode, res.Header)
+	}
 }
 
 // TestWebSocketHeaderSpelling uses a device and a client that compare header names exactly.

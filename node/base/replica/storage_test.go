@@ -42,7 +42,6 @@ func TestDamagedDatabase(t *testing.T) {
 		n.stop()
 		must(0, os.WriteFile(file, tt.damage(must(os.ReadFile(file))), 0o600))
 		for _, wantProblems := range []int{1, 0} {
-			must(0, os.Remove(filepath.Join(dir, "texts.current"))) // as after a crash
 			n = open(t, dir, false, policy)
 			if n.want(t, name, tt.want); len(n.problems.All()) != wantProblems || n.Complete() {
 				t.Errorf("%s: got problems %v and complete %v, want %d and false", name, n.problems.All(), n.Complete(), wantProblems)

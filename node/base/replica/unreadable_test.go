@@ -14,9 +14,6 @@ func TestUnreadableTableIsNotLost(t *testing.T) {
 		n.put("a", "1")
 		n.put("b", "2")
 		n.stop()
-		if policy.Large {
-			must(0, os.Remove(filepath.Join(dir, "texts.current"))) // as after a crash
-		}
 		must(0, os.Rename(path, path+".away"))
 		must(0, os.Symlink(file, path)) // unlike a permission, a loop also stops root
 

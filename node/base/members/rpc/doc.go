@@ -6,5 +6,6 @@
 // A component registers its handlers in its constructor, with Method.Handle.
 //
 // Values travel as JSON, except that a []byte is sent unchanged and None as an empty body.
-// Clusters are upgraded node by node, so a released method keeps its name and its encoding.
+// Clusters are upgraded node by node, so a node must serve every method that the previous release calls,
+// with the same encoding.
 package rpc
