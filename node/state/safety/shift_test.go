@@ -43,8 +43,8 @@ func TestShiftWeighsCountries(t *testing.T) {
 	before := served(t, compileOnWorld(t, nil, coasts, nil))
 	text := strings.Replace(coasts, "West Europe,", "West Europe, disableGateway: true,", 1)
 	after := served(t, compileOnWorld(t, nil, text, before.Generation))
-	if got := Shift(before, after.Snapshot, after.Generation); got < 40 || got > 50 {
-		t.Errorf("got a shift of %.1f %%, want between 40 and 50", got)
+	if got := Shift(before, after.Snapshot, after.Generation); got < 51 || got > 58 {
+		t.Errorf("got a shift of %.1f %%, want between 51 and 58", got)
 	}
 }
 
@@ -55,9 +55,9 @@ func TestDifferenceOfOneNetwork(t *testing.T) {
 	learned := rtt.NewTable([]rtt.Entry{{
 		Scope: rtt.Scope{Network: netip.MustParsePrefix("194.25.7.0/24")}, Prefer: []routing.LocationName{"eastus"},
 	}})
-	observing := served(t, compileOnWorld(t, learned, coasts, nil))
+	observing := served(t, compileOnWorld(t, learned, coasts+"geo: {learn: observe}", nil))
 	for name, section := range map[string]string{
-		"override": "geo: {overrides: [{cidr: 194.25.7.0/24, code: JP}]}",
+		"override": "geo: {learn: observe, overrides: [{cidr: 194.25.7.0/24, code: JP}]}",
 		"learned":  "geo: {learn: apply}",
 	} {
 		moved := served(t, compileOnWorld(t, learned, coasts+section, observing.Generation))
