@@ -72,7 +72,7 @@ func TestForwardingHeaders(t *testing.T) {
 		},
 		"Connection does not take them off": {
 			front,
-			http.Header{"X-Forwarded-For": {"192.0.2.9"}, "Connection": {"X-Forwarded-For, Forwarded, X-Request-Id, Via, Traceparent"}},
+			http.Header{"X-Forwarded-For": {"192.0.2.9"}, "Connection": {"X-Forwarded-For, Forwarded, X-Request-Id, Cdn-Loop"}},
 			fields{"192.0.2.9, 127.0.0.1", "http", "api.contoso.com", `for="192.0.2.9";host="api.contoso.com";proto=http, for="127.0.0.1"`, "192.0.2.9"},
 		},
 	} {
@@ -120,7 +120,7 @@ func TestForwardingHeaders(t *testing.T) {
 					t.Errorf("%s came through", name)
 				}
 			}
-			for _, name := range []string{"X-Request-Id", "Via", "Traceparent"} {
+			for _, name := range []string{"X-Request-Id", "Cdn-Loop"} {
 				if len(s.Header[name]) != 1 {
 					t.Errorf("got %s %q, want one", name, s.Header[name])
 				}
@@ -144,13 +144,13 @@ func TestRelayedClient(t *testing.T) {
 	if s.Arrival.Client.Addr().String() != "192.0.2.9" || s.Arrival.Scheme != "https" || s.Header.Get("X-Forwarded-For") != "192.0.2.9, 127.0.0.1" {
 		t.Errorf("got %+v and X-Forwarded-For %q", s.Arrival, s.Header.Get("X-Forwarded-For"))
 	}
-	if got := len(strings.Split(strings.Join(s.Header["Via"], ","), ",")); got != 2 {
-		t.Errorf("got Via %q, want both gateways", s.Header["Via"])
+	if got := s.Header["Cdn-Loop"]; len(got) != 1 {
+		t.Errorf("got CDN-Loop %q, want only the first gateway", got)
 	}
 }
 
 // TestLoop checks that a gateway that is its own backend responds with 508 after a few
-// rounds, and that the response lists every round.
+// rounds.
 func TestLoop(t *testing.T) {
 	var addr string
 	tr := &http.Transport{}
@@ -168,56 +168,34 @@ func TestLoop(t *testing.T) {
 		t.Errorf("got %d %q after %d rounds, want 508 loop after %d", res.StatusCode, res.Header.Get("Meridian-Reason"),
 			rounds, headers.MaxPasses)
 	}
-	if got := res.Header["Via"]; len(got) != headers.MaxPasses {
-		t.Errorf("got Via %q, want %d", got, headers.MaxPasses)
-	}
 	many := http.Header{"Via": {strings.Repeat("1.1 other, ", headers.MaxHops+1)}}
 	if v := headers.NewLoopGuard("a", "b"); !v.IsLoop(many) || v.IsLoop(http.Header{"Via": {"1.1 other"}}) {
 		t.Error("the number of hops is not what decides")
 	}
 }
 
-// TestTraceContext checks that a valid traceparent is forwarded, an invalid one is
-// replaced, and a tracestate without a traceparent is dropped.
+// TestTraceContext checks that a gateway neither starts a trace nor repairs one.
 func TestTraceContext(t *testing.T) {
 	const good = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
 	g := start(t, Options{Router: routeFunc(here), Local: mirror{}})
-	for name, c := range map[string]struct {
-		parent, state []string
-		kept, stated  bool
-	}{
-		"good":                    {[]string{good}, []string{"a=1,b=2"}, true, true},
-		"of a later version":      {[]string{"cc" + good[2:] + "-what-else"}, nil, true, false},
-		"a later one, too long":   {[]string{"cc" + good[2:] + "."}, nil, false, false},
-		"version 0, too long":     {[]string{good + "-x"}, []string{"a=1"}, false, false},
-		"version ff":              {[]string{"ff" + good[2:]}, nil, false, false},
-		"upper case":              {[]string{strings.ToUpper(good)}, nil, false, false},
-		"all zeros":               {[]string{"00-00000000000000000000000000000000-b7ad6b7169203331-01"}, nil, false, false},
-		"no span":                 {[]string{"00-0af7651916cd43dd8448eb211c80319c-0000000000000000-01"}, nil, false, false},
-		"twice":                   {[]string{good, good}, []string{"a=1"}, false, false},
-		"short":                   {[]string{"00-1-2-3"}, nil, false, false},
-		"state without a trace":   {nil, []string{"a=1"}, false, false},
-		"state that is too long":  {[]string{good}, []string{"a=" + strings.Repeat("x", 600)}, true, false},
-		"state of too many":       {[]string{good}, []string{strings.Repeat("a=1,", 33)}, true, false},
-		"state that is no list":   {[]string{good}, []string{"a"}, true, false},
-		"state with empty places": {[]string{good}, []string{"a=1,,b=2"}, true, true},
+	for name, sent := range map[string]struct{ Parent, State []string }{
+		"none":                  {},
+		"valid":                 {[]string{good}, []string{"a=1,b=2"}},
+		"invalid parent":        {[]string{"00-1-2-3"}, []string{"a=1"}},
+		"two parents":           {[]string{good, good}, nil},
+		"invalid state":         {[]string{good}, []string{"a"}},
+		"state without a trace": {nil, []string{"a=1"}},
 	} {
 		req, err := http.NewRequest(http.MethodGet, "http://"+g.Addrs()[0].String(), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		req.Header["Traceparent"], req.Header["Tracestate"] = c.parent, c.state
+		req.Header["Traceparent"], req.Header["Tracestate"] = sent.Parent, sent.State
 		_, text := do(t, h1(t), req)
-		h := parseSeen(t, text).Header
-		got := h["Traceparent"]
-		if len(got) != 1 || headers.TraceID(got[0]) == "" || (len(c.parent) > 0 && got[0] == c.parent[0]) != c.kept {
-			t.Errorf("%s: got %q", name, got)
-		}
-		if _, stated := h["Tracestate"]; stated != c.stated {
-			t.Errorf("%s: got tracestate %q", name, h["Tracestate"])
-		}
-		if id := h.Get("X-Request-Id"); !c.kept && (len(got) == 0 || id != headers.TraceID(got[0])) {
-			t.Errorf("%s: got id %q of trace %q, want the trace's", name, id, got)
+		h, got := parseSeen(t, text).Header, sent
+		got.Parent, got.State = h["Traceparent"], h["Tracestate"]
+		if diff := cmp.Diff(sent, got); diff != "" {
+			t.Errorf("%s: (-sent +received):\n%s", name, diff)
 		}
 	}
 }

@@ -205,12 +205,10 @@ func TestResponseHeaders(t *testing.T) {
 	}))
 	for name, client := range clients(t) {
 		res, _ := get(t, client, url)
-		via := res.Header["Via"]
-		if len(via) != 2 || via[0] != "1.1 other" || !strings.HasPrefix(via[1], "2.0 meridian-") {
-			t.Errorf("%s: got Via %q", name, via)
+		want := http.Header{
+			"Content-Length": {"2"}, "Date": shared["Date"], "Meridian-Reason": {"backend_open"},
+			"Set-Cookie": {"a=1", "b=2"}, "Via": {"1.1 other"},
 		}
-		res.Header.Del("Via")
-		want := http.Header{"Content-Length": {"2"}, "Date": shared["Date"], "Meridian-Reason": {"backend_open"}, "Set-Cookie": {"a=1", "b=2"}}
 		if diff := cmp.Diff(want, res.Header); diff != "" {
 			t.Errorf("%s: (-want +got):\n%s", name, diff)
 		}

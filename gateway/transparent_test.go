@@ -147,7 +147,7 @@ func (g wireGenerator) message(framing string, lines ...string) wireMessage {
 	return m
 }
 
-func (g wireGenerator) request(version string, transparent bool) wireMessage {
+func (g wireGenerator) request(version string) wireMessage {
 	framings := []string{"none", "sized", "chunked", "trailers", "sized with trailers"}
 	m := g.message(g.oneOf(framings[:map[string]int{"1.0": 2, "1.1": 4, "2": 5}[version]]...),
 		"User-Agent: one", "Accept-Encoding: br, gzip", "Accept: a/b", "Accept: c/d", "Cookie: a=1; b=2", "X-Empty: ",
@@ -164,9 +164,9 @@ func (g wireGenerator) request(version string, transparent bool) wireMessage {
 	if version == "2" && m.Body == "" { // net/http's client chooses whether to send a length of 0
 		m.Header.Del("Content-Length")
 	}
-	segments := []string{"", "a", "A%2fb", "%41", "a%20b+c", "a;v=1", "%25", "%C3%BC", "a:@!$&'()*,=~", "[1]", ".git"}
-	if transparent {
-		segments = append(segments, "a%0Ab", "%0D", "%09", ".", ".%2Fa", "%2E", "a%2F..%2Fb")
+	segments := []string{
+		"", "a", "A%2fb", "%41", "a%20b+c", "a;v=1", "%25", "%C3%BC", "a:@!$&'()*,=~", "[1]", ".git",
+		"a%0Ab", "%0D", "%09", ".", ".%2Fa", "%2E", "a%2F..%2Fb",
 	}
 	m.Start = g.oneOf("GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS", "MOVE", "MKCOL", "PROPFIND") +
 		g.oneOf(" /x/y/", " //x/y/") + g.oneOf(segments...) + "/" + g.oneOf(segments...) +
@@ -255,12 +255,9 @@ func documentedRequest(m wireMessage, version, backendHost string) wireMessage {
 }
 
 // forwardEverything gives p one API, which sends all requests to addr.
-func forwardEverything(t *testing.T, p *pipeline.Pipeline, addr net.Addr, transparent bool) {
-	api := pipeline.API{Name: "all", URL: &url.URL{Scheme: "http", Host: addr.String()}}
-	if transparent {
-		api.HostHeader = backends.HostByScheme
-	}
-	if err := p.Apply(pipeline.Config{APIs: []pipeline.API{api}, Transparent: transparent}); err != nil {
+func forwardEverything(t *testing.T, p *pipeline.Pipeline, addr net.Addr) {
+	api := pipeline.API{Name: "all", URL: &url.URL{Scheme: "http", Host: addr.String()}, HostHeader: backends.HostByScheme}
+	if err := p.Apply(pipeline.Config{APIs: []pipeline.API{api}}); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -272,29 +269,24 @@ func pipelinePair(t *testing.T) (*relayPair, *pipeline.Pipeline) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { p.Shutdown(context.Background()) })
-	return newRelayPair(t, p, p, func(off, on *Options) {
-		off.Transparent, on.Transparent = p.Transparent, p.Transparent
-	}), p
+	return newRelayPair(t, p, p, nil), p
 }
 
-// TestGeneratedMessages checks that relaying changes no message, and that a transparent gateway makes only
+// TestGeneratedMessages checks that relaying changes no message, and that a gateway makes only
 // the documented changes.
 func TestGeneratedMessages(t *testing.T) {
 	server, http2 := newWireBackend(t), h2c(t).Transport.(*http.Transport)
 	http2.DisableCompression = true
 	pair, p := pipelinePair(t)
+	forwardEverything(t, p, server.Addr())
 	for seed := range uint64(450) {
-		g, transparent := wireGenerator{rand.New(rand.NewPCG(seed, 0))}, seed%3 > 0
-		forwardEverything(t, p, server.Addr(), transparent)
+		g := wireGenerator{rand.New(rand.NewPCG(seed, 0))}
 		version := g.oneOf("1.0", "1.1", "2")
-		request := g.request(version, transparent)
+		request := g.request(version)
 		response := g.response(version, strings.HasPrefix(request.Start, "HEAD"))
 		server.response.Store(&response)
 		name := fmt.Sprintf("seed %d, %s HTTP/%s", seed, request.Start, version)
 		var ignored []string
-		if !transparent {
-			ignored = append(ignored, "Via", "Traceparent")
-		}
 		if request.Header["X-Request-Id"] == nil {
 			ignored = append(ignored, "X-Request-Id")
 		}
@@ -313,16 +305,14 @@ func TestGeneratedMessages(t *testing.T) {
 			received[i] = *server.received.Load()
 		}
 		compare("relayed request", received[0], received[1])
-		if transparent {
-			compare("direct request", documentedRequest(request, version, server.Addr().String()), received[0],
-				"Forwarded", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "Cdn-Loop")
-		}
+		compare("direct request", documentedRequest(request, version, server.Addr().String()), received[0],
+			"Forwarded", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "Cdn-Loop")
 	}
 }
 
-func TestTransparentLoop(t *testing.T) {
+func TestLoopThroughAnAPI(t *testing.T) {
 	pair, p := pipelinePair(t)
-	forwardEverything(t, p, pair.off.Addrs()[0], true)
+	forwardEverything(t, p, pair.off.Addrs()[0])
 	for _, route := range []Route{{}, pair.away} {
 		pair.route.set(route)
 		if res, _ := get(t, h1(t), pair.url()); res.StatusCode != http.StatusLoopDetected {

@@ -40,17 +40,6 @@ func TestShares(t *testing.T) {
 	})
 }
 
-func TestWholeLimitIsUsableUnlessEnforced(t *testing.T) {
-	l := NewLedger(0, new(atomic.Int64))
-	l.Enforced = func() bool { return false }
-	l.Arrive(ID{Name: "other"}, time.Now())
-	for _, r := range []Resource{Connections, Descriptors, Streams, Relays, Memory} {
-		if got := fill(l.Arrive(ID{Name: "busy"}, time.Now()), r, 0); got != 10000 {
-			t.Errorf("%s: got %d, want all 10000", r, got)
-		}
-	}
-}
-
 func TestNormalPathDoesNotAllocate(t *testing.T) {
 	l := NewLedger(1024, new(atomic.Int64))
 	var c Counters

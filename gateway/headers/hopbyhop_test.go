@@ -30,10 +30,10 @@ func TestStripHops(t *testing.T) {
 // FuzzStripHops checks that whatever Connection lists, headers that identify the
 // client remain and hop-by-hop headers do not.
 func FuzzStripHops(f *testing.F) {
-	f.Add("close, x-forwarded-for, Via", "x-secret")
+	f.Add("close, x-forwarded-for, Via, CDN-Loop", "x-secret")
 	f.Add("\x00,,;=, Meridian-relay", "meridian-relay")
 	f.Fuzz(func(t *testing.T, connection, name string) {
-		kept := []string{"X-Forwarded-For", "Forwarded", "Via", "X-Request-Id", "Traceparent", "Tracestate", "Meridian-Relay", "Content-Length"}
+		kept := []string{"X-Forwarded-For", "Forwarded", "Via", "Cdn-Loop", "X-Request-Id", "Traceparent", "Tracestate", "Meridian-Relay", "Content-Length"}
 		h := http.Header{"Connection": {connection}, "Transfer-Encoding": {"chunked"}, "Te": {connection}}
 		h.Set(name, "1")
 		for _, k := range kept {
@@ -75,7 +75,7 @@ func TestScanFindsWhatIsRemoved(t *testing.T) {
 			StripSpoofable(got, false)
 		}
 		if !p.IDs {
-			SanitizeTrace(got)
+			delete(got, TraceParent)
 			delete(got, RequestID)
 		}
 		if diff := cmp.Diff(h, got); diff != "" || p.Via != (h["Via"] != nil) {

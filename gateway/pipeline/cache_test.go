@@ -197,7 +197,6 @@ func TestCachedResponsesDoNotOutlastTheirServer(t *testing.T) {
 	for own, inbound := range map[string]string{"Pool": element, "b": `<set-backend-service backend-id="Pool"/>` + element} {
 		s := cachedAPI(t, "", "")
 		s.backend("wrong", says(http.StatusOK, "wrong"), nil)
-		s.config.CacheByOrigin = true
 		s.config.APIs = []API{{Name: "a", Backend: own, Program: program(t, "<policies><inbound>"+inbound+"</inbound></policies>")}}
 		for _, step := range []struct{ member, path, want string }{
 			{"b", "/old", "1"}, {"wrong", "/new", "wrong"}, {"b", "/new", "2"}, {"b", "/old", "1"},

@@ -91,7 +91,7 @@ func TestTransparentPaths(t *testing.T) {
 	variable := func(value string) *policy.Program {
 		return inboundProgram(t, `<set-variable name="v" value="@(context.Request.`+value+`)" />`)
 	}
-	s.config.Transparent, s.config.Default = true, "b"
+	s.config.Default = "b"
 	s.config.APIs = []API{
 		{Name: "only", Hosts: []string{"only"}},
 		{Name: "wild", Hosts: []string{"*.wild"}, Path: "/a/secret"},

@@ -93,7 +93,7 @@ func readCase(t *testing.T, path string) policy.TestOptions {
 func compare(t *testing.T, what string, offline, live []policy.TestMessage) {
 	t.Helper()
 	for _, m := range slices.Concat(offline, live) {
-		for name := range strings.FieldsSeq("Content-Length Date Forwarded Meridian-Reason Traceparent Via X-Forwarded-For X-Forwarded-Host X-Forwarded-Proto X-Request-Id") {
+		for name := range strings.FieldsSeq("Cdn-Loop Content-Length Date Forwarded Meridian-Reason X-Forwarded-For X-Forwarded-Host X-Forwarded-Proto X-Request-Id") {
 			m.Header.Del(name)
 		}
 	}
