@@ -27,6 +27,7 @@ backends:
 		{ID: "Web", Host: "dns:shop.example.net", EachAddress: true, Check: healthprobe.Check{
 			Protocol: healthprobe.HTTPS, Port: 443, Path: "/", Host: "shop.example.net", Interval: 5 * time.Second, Timeout: 3 * time.Second,
 			Tolerated: 2, Rise: 2, HoldDown: steady, Verify: healthprobe.VerifyChain, ServerName: "shop.example.net", FastInterval: 500 * time.Millisecond,
+			Ranges: rootRanges(),
 		}},
 		{ID: "sql", Host: "10.0.0.5", EachAddress: true, Check: healthprobe.Check{
 			Protocol: healthprobe.TCP, Port: 5432, Interval: 2 * time.Second, Timeout: 2 * time.Second, Tolerated: 2, Rise: 2, HoldDown: steady,

@@ -68,7 +68,7 @@ func TestBackends(t *testing.T) {
 	s := compileBare(t, backendsDocument, configs.Options{Secret: anySecret})
 	want := []backend.Backend{
 		{
-			Name: "test1", URL: parseURL(t, "http://10.0.0.5/api/test"),
+			Name: "test1", URL: parseURL(t, "http://10.0.0.5/api/test"), HostHeader: backend.HostByScheme,
 			Breaker: &breaker.Rule{
 				Count: 3, Interval: 5 * time.Minute, TripDuration: 10 * time.Minute,
 				Statuses: []breaker.Range{{Min: 500, Max: 599}}, Reasons: breaker.Reasons(breaker.ServerErrors),
@@ -76,8 +76,8 @@ func TestBackends(t *testing.T) {
 		},
 		{
 			Name: "full", URL: parseURL(t, "https://backend.example.net:8443"), Region: "westus2", Resolve: "dns", EmptyDrains: true, HTTPVersion: "2",
-			Proxy: parseURL(t, "http://me:value%20of%20password@10.0.0.8:3128"),
-			TLS:   backend.TLS{SkipName: true, ServerName: "inner.example.net"},
+			Proxy: parseURL(t, "http://me:value%20of%20password@10.0.0.8:3128"), HostHeader: backend.HostByScheme,
+			TLS: backend.TLS{SkipName: true, ServerName: "inner.example.net"},
 			Timeouts: backend.Timeouts{
 				Connect: time.Second, Header: 2 * time.Minute, Idle: 30 * time.Second, Age: 10 * time.Minute,
 			},
@@ -194,9 +194,13 @@ apis:
 	want := []pipeline.API{
 		{
 			Name: "orders", DisplayName: "orders", Path: "/orders/v1", Hosts: []string{"api.example.com", "*.example.net"}, Backend: "Orders", Revision: "2", Version: "v1",
+			HostHeader: backend.HostByScheme, SecondAttempt: true,
 			Operations: []pipeline.Operation{{Name: "get", DisplayName: "get", Method: "GET", URLTemplate: "/{id}"}, {Name: "all", DisplayName: "All", Method: "*", URLTemplate: "/*"}},
 		},
-		{Name: "root", DisplayName: "Everything else", Path: "/", Revision: "1", URL: parseURL(t, "https://10.0.0.6/x")},
+		{
+			Name: "root", DisplayName: "Everything else", Path: "/", Revision: "1", URL: parseURL(t, "https://10.0.0.6/x"),
+			HostHeader: backend.HostByScheme, SecondAttempt: true,
+		},
 	}
 	if diff := cmp.Diff(want, s.APIs, cmp.Comparer(func(_, _ *policy.Program) bool { return true })); diff != "" {
 		t.Errorf("APIs (-want +got):\n%s", diff)

@@ -87,7 +87,7 @@ profiles:
   - {name: child, trafficRoutingMethod: Weighted, endpoints: [{name: x, target: 192.0.2.7}, {name: y, target: 192.0.2.8}, {name: z, target: 192.0.2.9}]}
 `)
 	want := routing.Profile{
-		Name: "shop", Method: routing.Geographic, TTL: 0, Reroll: 7,
+		Name: "shop", Method: routing.Geographic, TTL: 0, Reroll: 7, Steering: routing.SteeringApply,
 		Strict: true, NoMatchNoData: true, PartialFamilies: true, Flatten: true,
 		Endpoints: []routing.Endpoint{
 			{
@@ -155,7 +155,10 @@ locations:
 		}
 	}
 	want := []routing.Profile{
-		{Name: "contoso", Method: routing.Performance, TTL: 30, Endpoints: []routing.Endpoint{at("westus2", routing.ServeProbed), at("westeurope", routing.ServeProbed)}},
+		{
+			Name: "contoso", Method: routing.Performance, TTL: 30, Steering: routing.SteeringApply,
+			Endpoints: []routing.Endpoint{at("westus2", routing.ServeProbed), at("westeurope", routing.ServeProbed)},
+		},
 		{Name: "contoso-westus2-01.regional", Method: routing.Priority, TTL: 30, PartialFamilies: true, SameEndpoint: true, Endpoints: []routing.Endpoint{at("westus2", routing.ServeAlways), nested}},
 		{Name: "contoso-westus2-01.direct", Method: routing.Priority, TTL: 30, PartialFamilies: true, SameEndpoint: true, Endpoints: []routing.Endpoint{at("westus2", routing.ServePinned)}},
 		{Name: "us-1.node", Method: routing.Priority, TTL: 30, PartialFamilies: true, SameEndpoint: true, Endpoints: []routing.Endpoint{node("westus2", "us-1"), nested}},
@@ -359,19 +362,20 @@ profiles:
 	https := healthprobe.Check{
 		Protocol: healthprobe.HTTPS, Port: 443, Path: "/up?x=1", Host: "a.example.com",
 		Headers: []healthprobe.Header{{Name: "X-A", Value: "profile"}, {Name: "X-B", Value: "profile"}},
-		Ranges:  []healthprobe.StatusRange{{Min: 200, Max: 202}}, Interval: 10 * time.Second, Timeout: 9 * time.Second,
+		Ranges:  []healthprobe.StatusRange{{Min: 200, Max: 202}}, Interval: 10 * time.Second, Timeout: 5 * time.Second,
 		Rise: 2, Failback: healthprobe.FailbackManual, Initial: healthprobe.InitialWait, Verify: healthprobe.VerifyChain, ServerName: "b.example.com",
-		HoldDown: healthprobe.HoldDown{Start: 30 * time.Second, Most: 90 * time.Second},
+		HoldDown: healthprobe.HoldDown{Start: 30 * time.Second, Most: 90 * time.Second}, FastInterval: 500 * time.Millisecond,
 	}
 	second := https
 	second.Headers = []healthprobe.Header{{Name: "X-B", Value: "profile"}, {Name: "x-a", Value: "endpoint"}}
-	azure := healthprobe.Check{Port: 80, Path: "/", Interval: 30 * time.Second, Timeout: 10 * time.Second, Tolerated: 3, Rise: 1, HoldDown: hold}
-	tcp := azure
-	tcp.Protocol, tcp.Port, tcp.Path = healthprobe.TCP, 5432, ""
-	gateway := healthprobe.Check{
-		Protocol: healthprobe.HTTPS, Port: 443, Path: "/status-0123456789abcdef", Host: "contoso.gtm.example.com", Gateway: true,
-		Interval: 5 * time.Second, Timeout: 3 * time.Second, Tolerated: 2, Rise: 1, HoldDown: hold,
+	plain := healthprobe.Check{
+		Port: 80, Path: "/", Ranges: rootRanges(), Interval: 10 * time.Second, Timeout: 5 * time.Second,
+		FastInterval: 500 * time.Millisecond, Tolerated: 2, Rise: 1, HoldDown: hold,
 	}
+	tcp := plain
+	tcp.Protocol, tcp.Port, tcp.Path, tcp.Ranges = healthprobe.TCP, 5432, "", nil
+	gateway := plain
+	gateway.Protocol, gateway.Port, gateway.Host, gateway.Gateway = healthprobe.HTTPS, 443, "contoso.gtm.example.com", true
 	target := func(id healthprobe.TargetID, host, addr string, check healthprobe.Check) healthprobe.Target {
 		a, _ := netip.ParseAddr(addr)
 		return healthprobe.Target{ID: id, Host: host, Addr: a, Check: check}
@@ -380,7 +384,7 @@ profiles:
 		{Target: target("shop/a", "a.example.net", "", https), Profile: "shop", Endpoint: "a", Position: 0},
 		{Target: target("shop/b", "", "192.0.2.9", second), Profile: "shop", Endpoint: "b", Position: 1},
 		{Target: target("tcp/a", "", "192.0.2.11", tcp), Profile: "tcp", Endpoint: "a", Position: 4},
-		{Target: target("plain/a", "", "192.0.2.12", azure), Profile: "plain", Endpoint: "a", Position: 5},
+		{Target: target("plain/a", "", "192.0.2.12", plain), Profile: "plain", Endpoint: "a", Position: 5},
 		{Target: target("@westus2/us-1/192.0.2.1", "", "192.0.2.1", gateway), Location: "westus2", Gateway: "us-1"},
 		{Target: target("@westus2/us-1/2001:db8::1", "", "2001:db8::1", gateway), Location: "westus2", Gateway: "us-1"},
 	}
@@ -389,12 +393,17 @@ profiles:
 	}
 }
 
-// TestTimeouts: Azure's, with intervals down to a second.
+// rootRanges returns the statuses that a check without a path accepts.
+func rootRanges() []healthprobe.StatusRange {
+	return []healthprobe.StatusRange{{Min: 200, Max: 399}, {Min: 401, Max: 401}, {Min: 403, Max: 404}}
+}
+
+// TestTimeouts checks that the default timeout is shorter than the interval, down to a second.
 func TestTimeouts(t *testing.T) {
 	for text, want := range map[string]time.Duration{
-		"{}":                       10 * time.Second,
-		"{intervalInSeconds: 10}":  9 * time.Second,
-		"{intervalInSeconds: 600}": 10 * time.Second,
+		"{}":                       5 * time.Second,
+		"{intervalInSeconds: 5}":   4 * time.Second,
+		"{intervalInSeconds: 600}": 5 * time.Second,
 		"{intervalInSeconds: 2}":   time.Second,
 		"{intervalInSeconds: 1}":   time.Second,
 		"{intervalInSeconds: 5,timeoutInSeconds: 5}": 5 * time.Second,

@@ -56,7 +56,7 @@ func TestOversizeDocuments(t *testing.T) {
 // stops a document is reported, and what is left out is counted by kind.
 func TestWarningsDoNotHideErrors(t *testing.T) {
 	var b strings.Builder
-	b.WriteString(head + "locations:\n")
+	b.WriteString(head + "generatedNames: all\nlocations:\n")
 	for i := range 200 {
 		fmt.Fprintf(&b, "- {name: l%d, latitude: 1, longitude: 2}\n", i)
 	}

@@ -35,7 +35,7 @@ func TestNotifications(t *testing.T) {
 	}
 	_, rest, _ := strings.Cut(string(page), "```yaml\n")
 	example, _, _ := strings.Cut(rest, "```")
-	service, err := receivers(t, "edition: 2\n"+example)
+	service, err := receivers(t, example)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,8 +1,6 @@
 package configs_test
 
 import (
-	"bytes"
-	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -92,48 +90,32 @@ func TestSingleActiveNote(t *testing.T) {
 	}
 }
 
-// TestSingleActiveFalseIsNotDistributed checks that hiding the note does not make nodes of 0.4.0 reject
-// the plan.
-func TestSingleActiveFalseIsNotDistributed(t *testing.T) {
-	b, err := configs.NewBundle("service.yaml", []byte(singleActiveDocument+activePassive+", singleActive: false}"), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if bytes.Contains(b.Document, []byte("singleActive")) {
-		t.Errorf("got %s, want a document without the key", b.Document)
-	}
-}
-
 func TestManualFailback(t *testing.T) {
 	const manual, auto = "monitorConfig: {failback: manual}", "monitorConfig: {failback: auto}"
 	const targets = activePassive + ", singleActive: true"
 	const gateway = "}\n  - {name: contoso, " + manual
 	locations := strings.NewReplacer("target: 192.0.2.7,", "", "target: 192.0.2.8,", "").Replace(targets)
 	for _, tt := range []struct{ keys, mode string }{
-		{targets, ""},
+		{targets, "manual"},
 		{targets + ", " + auto, "auto"},
 		{strings.Replace(targets, "name: eu", "name: eu, "+manual, 1) + ", " + auto, "manual"},
 		{targets + "}\nprofileDefaults: {" + manual, "manual"},
 		{targets + ", " + auto + "}\nprofileDefaults: {" + manual, "auto"},
-		{targets + gateway, ""},
+		{targets + gateway, "manual"},
 		{locations + gateway, "manual"},
 		{locations + ", " + auto + gateway, "auto"},
 	} {
-		for _, edition := range []int{1, 2} {
-			text := fmt.Sprintf("%s%s}\nedition: %d", singleActiveDocument, tt.keys, edition)
-			b, err := configs.NewBundle("service.yaml", []byte(text), nil)
-			if err != nil {
-				t.Fatal(err)
-			}
-			s, err := b.Compile(configs.Options{})
-			if err != nil {
-				t.Fatal(err)
-			}
-			got := [...]bool{s.ManualFailback["shop"], strings.Contains(s.Warnings.Error(), "failback")}
-			outdated := tt.mode == "" && edition == 1
-			if want := [...]bool{tt.mode != "auto" && !outdated, outdated}; got != want {
-				t.Errorf("%s\nmanual, warning: got %v, want %v", text, got, want)
-			}
+		text := singleActiveDocument + tt.keys + "}"
+		b, err := configs.NewBundle("service.yaml", []byte(text), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		s, err := b.Compile(configs.Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, want := s.ManualFailback["shop"], tt.mode == "manual"; got != want {
+			t.Errorf("%s\ngot manual failback %v, want %v", text, got, want)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 # Sections that no example has, for TestValidDocumentsSurviveDistribution.
 name: contoso
 zone: gtm.test
+generatedNames: all
 nameServers: [{name: ns1.gtm.test, addresses: [192.0.2.1]}]
 hostnames: [{name: shop.test, dns: zone, profile: www}]
 dnssec: {enabled: true, deleteDS: true, zones: [{name: shop.test, enabled: false}]}
