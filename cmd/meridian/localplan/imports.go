@@ -100,7 +100,7 @@ func (t *ImportTarget) report(r *importing.Result, conflicts []importmerge.Confl
 func openImported(r *importing.Result) (importmerge.Document, error) {
 	b, err := configs.ImportedBundle(r.Document, r.Files)
 	if err != nil {
-		return importmerge.Document{}, err
+		return importmerge.Document{}, fmt.Errorf("reading the import: %w", err)
 	}
 	return importmerge.Open(b)
 }
@@ -137,8 +137,8 @@ func WriteImport(dir string, r *importing.Result, comment string) error {
 	if err != nil {
 		return err
 	}
-	if len(text) > yamldoc.MaxSize {
-		return fmt.Errorf("the service document would have %d bytes; the limit is %d", len(text), yamldoc.MaxSize)
+	if problem := yamldoc.Oversize(text); problem != "" {
+		return fmt.Errorf("the import is too large: %s", problem)
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
