@@ -19,7 +19,7 @@ import (
 const (
 	probeInterval  = time.Second
 	probeTimeout   = time.Second
-	probeTolerated = 2
+	probeTolerated = 2           // the default
 	probeHoldDown  = time.Second // applies if the gateway has been down before
 	answerTTL      = 5 * time.Second
 )
@@ -47,15 +47,14 @@ var templates embed.FS
 // templateData holds the values for the configuration templates.
 type templateData struct {
 	Options
-	Places                       []place
-	Place                        place
-	Others                       []place
-	Backend                      string   // host:port
-	Backends                     []string // host:port for each of Places
-	UnitCommand                  []string // command that runs an additional gateway in Place
-	GossipPort, PeerPort         int
-	Interval, Timeout, Tolerated int
-	HoldDown                     int
+	Places                      []place
+	Place                       place
+	Others                      []place
+	Backend                     string   // host:port
+	Backends                    []string // host:port for each of Places
+	UnitCommand                 []string // command that runs an additional gateway in Place
+	GossipPort, PeerPort        int
+	Interval, Timeout, HoldDown int
 }
 
 // nodeFile returns the path of a location's node file. unitFile returns the path of the
@@ -73,7 +72,7 @@ func writeDocuments(dir string, o Options, backends []string) (string, error) {
 		return "", fmt.Errorf("reading templates: %w", err)
 	}
 	f := templateData{
-		Options: o, Places: places(), Tolerated: probeTolerated, GossipPort: o.gossipPort, PeerPort: o.peerPort,
+		Options: o, Places: places(), GossipPort: o.gossipPort, PeerPort: o.peerPort,
 		Backends: backends, Interval: int(probeInterval.Seconds()), Timeout: int(probeTimeout.Seconds()), HoldDown: int(probeHoldDown.Seconds()),
 	}
 	service := filepath.Join(dir, "service.yaml")
