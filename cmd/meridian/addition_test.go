@@ -82,7 +82,7 @@ func removeJapanEast(t *testing.T) string {
 		t.Fatal(err)
 	}
 	defer p.Close()
-	plan := plandiff.Compiled{Service: &configs.Service{Protective: true}, Bundle: p.Bundle}
+	plan := plandiff.Compiled{Service: &configs.Service{}, Bundle: p.Bundle}
 	changes, err := resource.LocationRemoval(plan, "japaneast", func(a any) bool { return a == "192.0.2.3" })
 	if err == nil {
 		_, err = p.Add(changes, "")
@@ -104,17 +104,6 @@ func TestDeleteYAML(t *testing.T) {
 		if got, err := yamledit.Delete([]byte(head+deleted+tail), "a[1]"); err != nil || string(got) != head+tail {
 			t.Errorf("got %q and error %v, want %q", got, err, text)
 		}
-	}
-}
-
-func TestServiceAddToOlderPlan(t *testing.T) {
-	longtest.SkipUnderRace(t)
-	t.Chdir(t.TempDir())
-	mustSucceed(t, "init --zone gtm.contoso.com --node eastus=192.0.2.1 --target eastus=192.0.2.9")
-	write(t, ".", "service.yaml", strings.Replace(fileTexts("service.yaml"), "steering: apply", "", 1))
-	mustSucceed(t, "service add pay --file service.yaml")
-	if got := fileTexts("service.yaml"); strings.Contains(got, "steering:") {
-		t.Errorf("got\n%s\nwant no key that earlier releases reject", got)
 	}
 }
 

@@ -26,7 +26,7 @@ func TestInitFlags(t *testing.T) {
 		{
 			"locations", append(two, "--target", "West US 2=203.0.113.20", "--target", "West Europe=198.51.100.20", "--protocol", "https", "--path", "/a?b=c:d"),
 			[]string{"gossip.key", "secrets.key", "service.yaml", "westeurope-1.yaml", "westus2-1.yaml"},
-			[]string{`addresses: ["198.51.100.20"], port: 443, tls: true`, `path: "/a?b=c:d"`, `bind: "10.0.0.4:7946"`, `advertise: "198.51.100.7:7946"`, "primaryNode: westus2-1", "\nedition: 2 "},
+			[]string{`addresses: ["198.51.100.20"], port: 443, tls: true`, `path: "/a?b=c:d"`, `bind: "10.0.0.4:7946"`, `advertise: "198.51.100.7:7946"`, "primaryNode: westus2-1"},
 		},
 		{
 			"host names", append(two, "--target", "West US 2=shop.example.net", "--plan-source", "API", "--port", "8443", "--protocol", "TCP"),

@@ -54,13 +54,13 @@ func TestInitTiedToRegion(t *testing.T) {
 		},
 		{twoBackends + byPriority, []string{"Plain Priority"}, []string{single, noWitness}},
 		{twoTargets + byPriority + " --witness=Lab=192.0.2.3 --tied-to-region=no", []string{"Plain"}, []string{single}},
-		{twoBackends + byPriority + " --tied-to-region=no", []string{"edition: 2"}, []string{"steering:", single, noWitness}},
+		{twoBackends + byPriority + " --tied-to-region=no", nil, []string{"steering:", single, noWitness}},
 		{
 			twoNodes + oneActive + " --backend=westeurope=http://10.0.2.5 --tls=none",
 			[]string{single, "endpoints:\n      - {name: westeurope,", "starting with westeurope", "without backends"},
 			[]string{"{name: westus2, location"},
 		},
-		{twoBackends, []string{"edition: 2"}, []string{"steering:", "singleActive", "explorationPercent: 0"}},
+		{twoBackends, nil, []string{"steering:", "singleActive", "explorationPercent: 0"}},
 		{
 			twoBackends + " --tied-to-region=yes",
 			[]string{"steering: observe", "explorationPercent: 0", "--routing-method Priority"},

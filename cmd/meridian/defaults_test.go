@@ -37,17 +37,14 @@ locations: [{name: eastus, sku: {capacity: 1}}]
 apis: [{name: a, serviceUrl: "http://10.0.0.1"}]
 `
 
-func TestServiceAddFollowsTheDocument(t *testing.T) {
+func TestServiceAddInheritsDefaults(t *testing.T) {
 	longtest.SkipUnderRace(t)
-	const first = "profiles:\n  - {name: www, ttl: 10, steering: %s, " +
+	const first = "profiles:\n  - {name: www, ttl: 10, steering: observe, " +
 		"monitorConfig: {intervalInSeconds: 10, timeoutInSeconds: 3, fastInterval: 250ms}}\n"
 	for keys, want := range map[string]string{
-		"":                            "observe 30 30s 10s 0s",
-		fmt.Sprintf(first, "apply"):   "apply 10 10s 5s 250ms",
-		fmt.Sprintf(first, "observe"): "observe 10 10s 5s 250ms",
-		"edition: 2\n" + fmt.Sprintf(first, "apply"): "apply 30 10s 5s 500ms",
-		"edition: 2\nprofileDefaults: {steering: off, ttl: 7, monitorConfig: {timeoutInSeconds: 2}}\n" +
-			fmt.Sprintf(first, "apply"): "off 7 10s 2s 500ms",
+		"":    "apply 30 10s 5s 500ms",
+		first: "apply 30 10s 5s 500ms",
+		"profileDefaults: {steering: off, ttl: 7, monitorConfig: {timeoutInSeconds: 2}}\n" + first: "off 7 10s 2s 500ms",
 	} {
 		t.Chdir(t.TempDir())
 		write(t, ".", "service.yaml", gatewayDocument+keys)
