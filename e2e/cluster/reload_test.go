@@ -136,8 +136,7 @@ func TestSwappedFolder(t *testing.T) {
 	harness.AwaitAnswer(t, harness.ConvergeTime, at, "A web.gtm.test", "192.0.2.82")
 }
 
-// TestSignalReload replaces a directory that is not watched, so that only the signal causes a
-// reload.
+// TestSignalReload checks that SIGHUP reloads the document, and that the log shows the result.
 func TestSignalReload(t *testing.T) {
 	harness.Parallel(t)
 	n := harness.NewNode(t, "", strings.Replace(harness.PlainNode, "service: service.yaml",

@@ -2,20 +2,24 @@ package filewatch
 
 import (
 	"crypto/sha256"
-	"fmt"
-	"os"
-	"path/filepath"
+	"encoding/binary"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
-// Stamp returns a hash of the link targets, sizes, modes and modification times of files.
+// Stamp returns a hash of the inode numbers, sizes and times of files, following symbolic links.
+// It includes the inode's change time, which tools such as cp -p and rsync cannot preserve.
 func Stamp(names []string) [sha256.Size]byte {
 	var text []byte
 	for _, name := range names {
-		if info, err := os.Stat(name); err == nil {
-			target, _ := filepath.EvalSymlinks(name)
-			text = fmt.Appendln(text, target, info.Size(), info.Mode(), info.ModTime())
+		var info unix.Stat_t
+		if unix.Stat(name, &info) == nil {
+			for _, n := range [...]int64{int64(info.Ino), info.Size, info.Mtim.Nano(), info.Ctim.Nano()} {
+				text = binary.AppendVarint(text, n)
+			}
 		}
+		text = append(text, 0) // a missing file also changes the hash
 	}
 	return sha256.Sum256(text)
 }

@@ -2,14 +2,18 @@ package filewatch
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
-	"log/slog"
 	"os"
 	"path/filepath"
+	"strconv"
+	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"meridian/internal/testing/clocktest"
 	"meridian/internal/testing/waittest"
 )
 
@@ -74,53 +78,113 @@ func TestFilesAreWatched(t *testing.T) {
 				put(t, d+"/a", string(rune('a'+i)))
 			}
 		}, 1},
-		{"beside a file that is written all the time", []string{"a"}, nil, func(t *testing.T, d string) {
+		{"same size and modification time", []string{"a"}, nil, func(t *testing.T, d string) {
+			info, err := os.Stat(d + "/a")
+			if err != nil {
+				t.Fatal(err)
+			}
 			put(t, d+"/a", "new")
-			done := make(chan struct{})
-			t.Cleanup(func() { <-done })
-			go func() {
-				defer close(done)
-				for t.Context().Err() == nil && os.WriteFile(d+"/log", []byte("line"), 0o600) == nil {
-					<-time.After(debounce / 10)
-				}
-			}()
+			if err := os.Chtimes(d+"/a", info.ModTime(), info.ModTime()); err != nil {
+				t.Fatal(err)
+			}
+		}, 1},
+		{"new match of a pattern", []string{"a", "teams/*"}, nil, func(t *testing.T, d string) {
+			put(t, d+"/teams/b", "new")
+		}, 1},
+		{"written slowly", []string{"a"}, nil, func(t *testing.T, d string) {
+			for i := range 50 {
+				put(t, d+"/a", strings.Repeat("x", i))
+				time.Sleep(settleTime - time.Millisecond)
+			}
 		}, 1},
 		{"touched", []string{"a"}, nil, func(t *testing.T, d string) { put(t, d+"/a", "old") }, 0},
 		{"another file", []string{"a"}, nil, func(t *testing.T, d string) { put(t, d+"/other", "new") }, 0},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			t.Parallel()
 			dir := t.TempDir()
 			put(t, dir+"/a", "old")
 			if tt.make != nil {
 				tt.make(t, dir)
 			}
-			var files []string
-			for _, f := range tt.files {
-				files = append(files, filepath.Join(dir, f))
+			awaitLaterFileTime(t)
+			files := func() (names []string) {
+				for _, pattern := range tt.files {
+					matches, _ := filepath.Glob(filepath.Join(dir, pattern))
+					names = append(names, matches...)
+				}
+				return names
 			}
-			var notified atomic.Int64
-			w, err := New(func() []string { return files }, func() { notified.Add(1) }, slog.New(slog.DiscardHandler))
-			if err != nil {
-				t.Fatal(err)
-			}
-			wait(t, "the first look", func() bool { return notified.Load() == 1 })
-			begun := time.Now()
-			tt.act(t, dir)
-			paused := time.Since(begun) > debounce/2 // the watcher may have seen a partial write
-			if tt.want > 0 {
-				wait(t, "the change is reported", func() bool { return notified.Load() > 1 })
-			}
-			<-time.After(3 * debounce) // nothing more comes
-			if err := w.Close(t.Context()); err != nil {
-				t.Error(err)
-			}
-			if got := notified.Load() - 1; got != tt.want && (!paused || got < tt.want) {
-				t.Errorf("reported: got %d, want %d", got, tt.want)
-			}
+			clocktest.Bubble(t, func(t *testing.T) {
+				var notified atomic.Int64
+				w := New(files, func() { notified.Add(1) })
+				synctest.Wait()
+				if got := notified.Swap(0); got != 1 {
+					t.Errorf("at the start: got %d calls, want 1", got)
+				}
+				tt.act(t, dir)
+				for _, pause := range []time.Duration{time.Second, time.Minute} {
+					time.Sleep(pause)
+					if got := notified.Load(); got != tt.want {
+						t.Errorf("after %v: got %d calls, want %d", pause, got, tt.want)
+					}
+				}
+				if err := w.Close(t.Context()); err != nil {
+					t.Error(err)
+				}
+			})
 		})
 	}
+}
+
+// awaitLaterFileTime waits for the next tick of the clock from which files get their times.
+func awaitLaterFileTime(t *testing.T) {
+	name := filepath.Join(t.TempDir(), "clock")
+	touch := func() [sha256.Size]byte {
+		if err := os.WriteFile(name, []byte("x"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return Stamp([]string{name})
+	}
+	before := touch()
+	wait(t, "file times advance", func() bool { return touch() != before })
+}
+
+// TestChangeWithSameStamp covers file systems that cache attributes or have coarse times.
+func TestChangeWithSameStamp(t *testing.T) {
+	clocktest.Bubble(t, func(t *testing.T) {
+		var content, notified atomic.Int32
+		w := start(&Watcher{
+			files:   func() []string { return nil },
+			digest:  func([]string) [sha256.Size]byte { return [sha256.Size]byte{byte(content.Load())} },
+			changed: func() { notified.Add(1) },
+		})
+		synctest.Wait()
+		content.Store(1)
+		time.Sleep(6 * time.Second)
+		if err := w.Close(t.Context()); err != nil || notified.Load() != 1 {
+			t.Errorf("got %d calls and %v, want 1 call", notified.Load(), err)
+		}
+	})
+}
+
+// BenchmarkIdle reports the share of a CPU core that watching 5,000 unchanged files takes.
+func BenchmarkIdle(b *testing.B) {
+	dir, names := b.TempDir(), make([]string, 5000)
+	for i := range names {
+		names[i] = filepath.Join(dir, strconv.Itoa(i))
+		if err := os.WriteFile(names[i], make([]byte, 1000), 0o600); err != nil {
+			b.Fatal(err)
+		}
+	}
+	for b.Loop() {
+		for range rereadPolls + 1 {
+			Stamp(names)
+		}
+		Digest(names)
+	}
+	period := rereadPolls * pollInterval(len(names))
+	b.ReportMetric(100*b.Elapsed().Seconds()/float64(b.N)/period.Seconds(), "%core")
 }
 
 // TestChangeDuringNotification checks that a write during the callback is not lost.
@@ -128,16 +192,13 @@ func TestChangeDuringNotification(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "a")
 	var notified atomic.Int64
 	var last atomic.Value
-	w, err := New(func() []string { return []string{name} }, func() {
+	w := New(func() []string { return []string{name} }, func() {
 		data, _ := os.ReadFile(name)
 		last.Store(string(data))
 		if notified.Add(1) == 1 {
 			_ = os.WriteFile(name, []byte("second"), 0o600)
 		}
-	}, slog.New(slog.DiscardHandler))
-	if err != nil {
-		t.Fatal(err)
-	}
+	})
 	wait(t, "the second content is reported", func() bool { return last.Load() == "second" })
 	if err := w.Close(t.Context()); err != nil {
 		t.Error(err)
@@ -147,13 +208,10 @@ func TestChangeDuringNotification(t *testing.T) {
 // TestCloseDoesNotWaitForFiles checks that a hung scan does not block Close.
 func TestCloseDoesNotWaitForFiles(t *testing.T) {
 	hangs, release := make(chan struct{}), make(chan struct{})
-	w, err := New(func() []string { return nil }, func() {
+	w := New(func() []string { return nil }, func() {
 		close(hangs)
 		<-release
-	}, slog.New(slog.DiscardHandler))
-	if err != nil {
-		t.Fatal(err)
-	}
+	})
 	<-hangs
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -161,7 +219,7 @@ func TestCloseDoesNotWaitForFiles(t *testing.T) {
 		t.Errorf("close while a look hangs: got %v, want %v", err, context.Canceled)
 	}
 	close(release)
-	w.done.Wait()
+	<-w.done
 }
 
 // TestLateChangeIsReported checks that a change at the very end of one scan is reported by the
@@ -190,10 +248,7 @@ func TestLateChangeIsReported(t *testing.T) {
 		notifying.Store(true)
 		notified <- string(text)
 	}
-	w, err := New(files, changed, slog.New(slog.DiscardHandler))
-	if err != nil {
-		t.Fatal(err)
-	}
+	w := New(files, changed)
 	defer func() {
 		if err := w.Close(t.Context()); err != nil {
 			t.Error(err)

@@ -1,7 +1,6 @@
 package base
 
 import (
-	"log/slog"
 	"net"
 	"net/http"
 
@@ -16,7 +15,7 @@ import (
 type System struct {
 	Network     cluster.Network    // carries gossip and calls between nodes
 	ProbeDialer healthprobe.Dialer // connects to targets and references; nil means a net.Dialer
-	WatchFiles  func(files func() []string, changed func(), log *slog.Logger) (*filewatch.Watcher, error)
+	WatchFiles  func(files func() []string, changed func()) *filewatch.Watcher
 	Random      func(component string) random.Source
 
 	BackendDialer healthprobe.Dialer                         // connects to backends; nil means a net.Dialer
@@ -27,7 +26,7 @@ type System struct {
 	Transport http.RoundTripper // calls the URLs in a plan; nil means a guarded transport
 }
 
-// OperatingSystem returns the real network, file events and random numbers.
+// OperatingSystem returns the real network, file watcher and random numbers.
 func OperatingSystem() *System {
 	return &System{
 		Network: cluster.Machine(), WatchFiles: filewatch.New, Random: func(string) random.Source { return nil },

@@ -122,9 +122,7 @@ func watchGeoDatabases(b *base.Stage, st *state.Stage, d *declare.Stage) {
 		if before != nil && before.Geo == g.Geo {
 			return
 		}
-		if err := g.Geo.Start(); err != nil {
-			b.Log.Error("geo databases not watched", "error", err)
-		}
+		g.Geo.Start()
 		if before == nil {
 			b.Group.OnStop("geo", func(ctx context.Context) error { return st.Publisher.Load().Geo.Shutdown(ctx) })
 		} else if err := before.Geo.Shutdown(context.Background()); err != nil {

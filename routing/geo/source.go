@@ -200,11 +200,10 @@ func (s *Source) Databases() []Database {
 }
 
 // Start watches the databases until Shutdown. It must not be called more than once.
-func (s *Source) Start() (err error) {
+func (s *Source) Start() {
 	if len(s.paths) > 0 {
-		s.watcher, err = filewatch.NewLarge(s.paths, s.stamp, func() { _ = s.Reload() }, s.log) // Reload logs its errors
+		s.watcher = filewatch.NewLarge(s.paths, s.stamp, func() { _ = s.Reload() }) // Reload logs its errors
 	}
-	return err
 }
 
 // Shutdown stops watching and waits until no callback is running.

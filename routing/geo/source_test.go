@@ -3,7 +3,6 @@ package geo
 import (
 	"bytes"
 	"context"
-	"errors"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -103,9 +102,7 @@ func TestFilesAreWatched(t *testing.T) {
 	path := write(t, dir, "geo.mmdb", mmdb(t, "x", time.Now(), network{"11.0.0.0/24", dbIP("DE", "", nil)}))
 	changed := make(chan struct{}, 10)
 	s := mustOpen(t, Options{Databases: []string{path}, Changed: func() { changed <- struct{}{} }})
-	if err := s.Start(); err != nil {
-		t.Fatal(err)
-	}
+	s.Start()
 	if got := s.Describe(addr("11.0.0.1")).Geo; got != "DE" {
 		t.Fatalf("before: got %s", got)
 	}
@@ -180,7 +177,8 @@ func TestStartAndShutdown(t *testing.T) {
 		t.Errorf("without Start: %v", err)
 	}
 	s = mustOpen(t, Options{Databases: []string{filepath.Join(t.TempDir(), "no", "such", "geo.mmdb")}})
-	if err := errors.Join(s.Start(), s.Shutdown(t.Context())); err != nil {
+	s.Start()
+	if err := s.Shutdown(t.Context()); err != nil {
 		t.Errorf("got %v, want a missing directory to be retried", err)
 	}
 }

@@ -28,7 +28,7 @@ func knownNetworks() []struct {
 	}
 }
 
-func (Atlas) Start() error                              { return nil }
+func (Atlas) Start()                                    {}
 func (Atlas) Shutdown(context.Context) error            { return nil }
 func (Atlas) Databases() []geo.Database                 { return nil }
 func (Atlas) Describe(netip.Addr) (out geo.Description) { return out }

@@ -67,7 +67,7 @@ type Options struct {
 	Caller   func(context.Context) string
 	LocksOut func(caller string, before, next *configs.Service) (name string, locked bool)
 	// WatchFiles calls changed whenever the content of one of the files changes.
-	WatchFiles func(files func() []string, changed func(), log *slog.Logger) (*filewatch.Watcher, error)
+	WatchFiles func(files func() []string, changed func()) *filewatch.Watcher
 	// ReadDocument reads the service document. If nil, configs.LoadBundle is used.
 	ReadDocument func(path string) (*configs.Bundle, error)
 }

@@ -137,20 +137,15 @@ func assemble(o *Options, loads *prometheus.CounterVec) *Plans {
 }
 
 // Start watches the service document and its files and reloads them when they change.
-// It also starts the tasks that retry failed saves and copy superseded plans. If the
-// files cannot be watched, a signal still triggers a reload.
+// It also starts the tasks that retry failed saves and copy superseded plans.
 func (pl *Plans) Start() {
 	reload := func() { _, _ = pl.Loader.Reload(pl.o.Group.Context()) }
-	w, err := pl.o.WatchFiles(pl.file.files, reload, pl.o.Logger.With("component", "loader"))
-	if err != nil {
-		pl.o.Logger.Warn("service document not watched", "error", err)
-	} else {
-		pl.o.Group.OnStop("file watcher", func(ctx context.Context) error {
-			some, done := lifecycle.HalfDeadline(ctx)
-			defer done()
-			return w.Close(some)
-		})
-	}
+	w := pl.o.WatchFiles(pl.file.files, reload)
+	pl.o.Group.OnStop("file watcher", func(ctx context.Context) error {
+		some, done := lifecycle.HalfDeadline(ctx)
+		defer done()
+		return w.Close(some)
+	})
 	if pl.Bootstrap.fileUnread {
 		_, _ = pl.Loader.Reload(pl.o.Group.Context()) // Reload reports the error itself
 	}

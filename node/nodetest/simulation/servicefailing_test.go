@@ -19,6 +19,7 @@ import (
 	"meridian/admin/api"
 	"meridian/configs/nodefile"
 	"meridian/internal/catalogue"
+	"meridian/internal/filewatch"
 	"meridian/internal/testing/certtest"
 	"meridian/internal/testing/clocktest"
 	"meridian/internal/testing/longtest"
@@ -139,7 +140,7 @@ func startFailingRig(t *testing.T, dir string) *failingRig {
 		Test: node.TestOptions{
 			Atlas: smallAtlas,
 			System: &base.System{
-				ProbeDialer: r, BackendDialer: r, ListenGateway: r.host.Listen, Transport: r, WatchFiles: pollFiles,
+				ProbeDialer: r, BackendDialer: r, ListenGateway: r.host.Listen, Transport: r, WatchFiles: filewatch.New,
 				Root: dir, Random: seedtest.Sources(1, ""),
 			},
 		},

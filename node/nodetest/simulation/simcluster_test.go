@@ -185,11 +185,7 @@ func (s *simulation) start(r *simRegion) {
 
 // system returns the simulated machine of the process.
 func (p *simProcess) system(sources func(component string) random.Source) *base.System {
-	return &base.System{Network: p, ProbeDialer: p, WatchFiles: pollFiles, Random: sources}
-}
-
-func pollFiles(files func() []string, changed func(), log *slog.Logger) (*filewatch.Watcher, error) {
-	return filewatch.Poll(files, changed, log), nil
+	return &base.System{Network: p, ProbeDialer: p, WatchFiles: filewatch.New, Random: sources}
 }
 
 // logger returns the log of a node, which is discarded unless -logs is given.

@@ -133,12 +133,12 @@ func (c *worldCluster) start(machine int) {
 	})
 }
 
-func (c *worldCluster) watchFiles(files func() []string, changed func(), log *slog.Logger) (*filewatch.Watcher, error) {
-	return pollFiles(files, func() {
+func (c *worldCluster) watchFiles(files func() []string, changed func()) *filewatch.Watcher {
+	return filewatch.New(files, func() {
 		c.reloadsBegun.Add(1)
 		defer c.reloadsEnded.Add(1)
 		changed()
-	}, log)
+	})
 }
 
 // kill closes a node's sockets and moves its data directory, so that nothing it does afterwards has any effect.

@@ -57,7 +57,7 @@ type geoSource struct {
 // it.
 type Atlas interface {
 	atlasData
-	Start() error
+	Start()
 	Shutdown(ctx context.Context) error
 }
 
