@@ -5,18 +5,21 @@ go 1.26.0
 godebug x509negativeserial=1 // some appliances have such certificates, and other TLS clients accept them
 
 require (
+	github.com/agnivade/levenshtein v1.2.2 // spelling suggestions
 	github.com/andybalholm/brotli v1.3.0 // decodes br bodies for policies
 	github.com/chromedp/cdproto v0.0.0-20250724212937-08a3db8b4327 // tests: Chrome DevTools Protocol types
 	github.com/chromedp/chromedp v0.14.2 // tests: controls the browser that tests the dashboard
+	github.com/coreos/go-systemd/v22 v22.7.0 // notifies systemd of the node's state
 	github.com/danielgtaylor/huma/v2 v2.37.2 // the admin API, with OpenAPI 3.1 made from Go types
 	github.com/dnstap/golang-dnstap v0.4.0 // the messages of the query log
 	github.com/farsightsec/golang-framestream v0.3.0 // the framing of the query log
-	github.com/fsnotify/fsnotify v1.10.1 // watches files for changes
 	github.com/getkin/kin-openapi v0.152.0 // tests: validates requests and responses against openapi.json
 	github.com/go-jose/go-jose/v4 v4.1.9 // verifies and decrypts JSON Web Tokens
 	github.com/gomodule/redigo v1.9.3 // the Redis client for the external cache
 	github.com/google/go-cmp v0.7.0 // tests: compares values
+	github.com/google/renameio/v2 v2.0.2 // replaces files atomically
 	github.com/hashicorp/go-msgpack/v2 v2.1.5 // validates gossip messages before memberlist decodes them
+	github.com/hashicorp/golang-lru/v2 v2.0.7 // maps that evict the least recently used entry
 	github.com/hashicorp/memberlist v0.7.0 // gossip (SWIM with Lifeguard), wrapped by package cluster
 	github.com/jmespath/go-jmespath v0.4.0 // evaluates the --query flag
 	github.com/klauspost/compress v1.20.1 // decodes zstd bodies for policies
@@ -39,12 +42,14 @@ require (
 	go.yaml.in/yaml/v4 v4.0.0 // parses YAML, with line and column numbers for errors
 	golang.org/x/crypto v0.58.0 // encrypts secrets with XChaCha20-Poly1305
 	golang.org/x/net v0.62.0 // HTTP header validation and Punycode
-	golang.org/x/sync v0.24.0 // errgroup, for goroutines that are cancelled together
 	golang.org/x/oauth2 v0.37.0 // the OAuth flows of single sign-on
+	golang.org/x/sync v0.24.0 // errgroup, for goroutines that are cancelled together
 	golang.org/x/sys v0.49.0 // socket options, file locks
 	golang.org/x/text v0.43.0 // Unicode normalization and character widths
+	golang.org/x/time v0.16.0 // the rate limits of the admin API
 	google.golang.org/grpc v1.85.0 // tests: a standard gRPC client and server, and the interoperability test cases
 	google.golang.org/protobuf v1.36.12 // the wire format of gRPC health check messages and of the query log
+	k8s.io/client-go v0.37.2 // loads Kubernetes credentials, and runs credential plugins
 	pgregory.net/rapid v1.3.0 // tests: property-based testing
 	software.sslmate.com/src/go-pkcs12 v0.7.4 // reads client certificates in PKCS #12 (PFX) files
 )
@@ -56,10 +61,12 @@ require (
 	github.com/chromedp/sysutil v1.1.0 // indirect
 	github.com/cncf/xds/go v0.0.0-20260202195803-dba9d589def2 // indirect
 	github.com/cpuguy83/go-md2man/v2 v2.0.6 // indirect
+	github.com/davecgh/go-spew v1.1.2-0.20180830191138-d8f796af33cc // indirect
 	github.com/envoyproxy/protoc-gen-validate v1.3.3 // indirect
+	github.com/fxamacker/cbor/v2 v2.9.1 // indirect
 	github.com/go-json-experiment/json v0.0.0-20250725192818-e39067aee2d2 // indirect
-	github.com/go-openapi/jsonpointer v0.22.5 // indirect
-	github.com/go-openapi/swag/jsonname v0.25.5 // indirect
+	github.com/go-logr/logr v1.4.4 // indirect
+	github.com/go-openapi/jsonpointer v1.0.0 // indirect
 	github.com/gobwas/httphead v0.1.0 // indirect
 	github.com/gobwas/pool v0.2.1 // indirect
 	github.com/gobwas/ws v1.4.0 // indirect
@@ -71,7 +78,10 @@ require (
 	github.com/hashicorp/go-sockaddr v1.0.7 // indirect
 	github.com/hashicorp/golang-lru v1.0.2 // indirect
 	github.com/inconshreveable/mousetrap v1.1.0 // indirect
+	github.com/json-iterator/go v1.1.12 // indirect
 	github.com/kylelemons/godebug v1.1.0 // indirect
+	github.com/modern-go/concurrent v0.0.0-20180306012644-bacd9c7ef1dd // indirect
+	github.com/modern-go/reflect2 v1.0.3-0.20250322232337-35a7c28c31ee // indirect
 	github.com/munnerz/goautoneg v0.0.0-20191010083416-a7dc8b61c822 // indirect
 	github.com/oasdiff/yaml v0.1.1 // indirect
 	github.com/oasdiff/yaml3 v0.0.14 // indirect
@@ -79,9 +89,21 @@ require (
 	github.com/prometheus/common v0.72.0 // indirect
 	github.com/russross/blackfriday/v2 v2.1.0 // indirect
 	github.com/sean-/seed v0.0.0-20170313163322-e2103e2c3529 // indirect
+	github.com/x448/float16 v0.8.4 // indirect
+	go.yaml.in/yaml/v2 v2.4.4 // indirect
 	go.yaml.in/yaml/v3 v3.0.5 // indirect
 	go4.org/netipx v0.0.0-20231129151722-fdeea329fbba // indirect
+	golang.org/x/term v0.47.0 // indirect
 	golang.org/x/tools v0.52.0 // indirect
 	google.golang.org/genproto/googleapis/rpc v0.0.0-20260817212433-ac3dfec99bb1 // indirect
+	gopkg.in/inf.v0 v0.9.1 // indirect
 	gopkg.in/yaml.v2 v2.4.0 // indirect
+	k8s.io/apimachinery v0.37.2 // indirect
+	k8s.io/klog/v2 v2.140.0 // indirect
+	k8s.io/kube-openapi v0.0.0-20260721132016-d427ff9ee9ad // indirect
+	k8s.io/utils v0.0.0-20260626114624-be93311217bd // indirect
+	sigs.k8s.io/json v0.0.0-20250730193827-2d320260d730 // indirect
+	sigs.k8s.io/randfill v1.0.0 // indirect
+	sigs.k8s.io/structured-merge-diff/v6 v6.4.2 // indirect
+	sigs.k8s.io/yaml v1.6.0 // indirect
 )

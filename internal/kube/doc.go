@@ -4,6 +4,6 @@
 // kubeconfig file. Watch lists the objects that match a Query and then follows their
 // changes. The object types declare only the fields that Meridian reads.
 //
-// Meridian needs only three resources, so it does not use client-go, which would add
-// dozens of modules to the program.
+// The credentials are loaded by client-go. Its typed clients and informers are not used, because
+// Meridian needs only three resources and they would make the program much larger.
 package kube

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/url"
 	"time"
@@ -15,13 +14,9 @@ import (
 	"meridian/internal/network/outgoing"
 )
 
-// pingInterval is how long a connection may be silent before it is checked, and how long
-// the check may take.
-const pingInterval = 15 * time.Second
-
 var (
 	errExpired = errors.New("the resource version has expired")
-	errTimeout = errors.New("the API server did not respond in time")
+	errTimeout = errors.New("the API server or the credential plugin did not respond in time")
 )
 
 // get requests the objects that match q on a new connection, and returns the body of a
@@ -31,7 +26,6 @@ func (c Config) get(ctx context.Context, q Query, params url.Values) (io.ReadClo
 	if err != nil {
 		return nil, err
 	}
-	detectDeadConnections(l.Transport)
 	q.Namespace = cmp.Or(q.Namespace, l.Namespace)
 	root := "api"
 	if q.Group != "" {
@@ -41,12 +35,14 @@ func (c Config) get(ctx context.Context, q Query, params url.Values) (io.ReadClo
 	params.Set("fieldSelector", q.Fields)
 	params.Set("labelSelector", q.Labels)
 	u.RawQuery = params.Encode()
+	// The headers must arrive in time. The body of a watch may take longer.
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer time.AfterFunc(listTimeout, func() { cancel(errTimeout) }).Stop()
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, u.String(), nil)
 	if err != nil {
 		return nil, err
 	}
-	l.SetHeaders(r)
-	resp, err := l.Transport.RoundTrip(r)
+	resp, err := l.RoundTrip(r)
 	if err != nil {
 		return nil, fmt.Errorf("contacting the API server: %w", outgoing.Cause(ctx, err))
 	}
@@ -56,15 +52,6 @@ func (c Config) get(ctx context.Context, q Query, params url.Values) (io.ReadClo
 	defer resp.Body.Close()
 	body, _ := io.ReadAll(io.LimitReader(resp.Body, outgoing.MaxAnswer)) // the status code is enough if this fails
 	return nil, statusError(q, resp.StatusCode, body)
-}
-
-// detectDeadConnections makes a silent watch fail if the server has vanished. HTTP/2 pings
-// also work through a TCP load balancer. TCP keep-alives cover servers without HTTP/2.
-func detectDeadConnections(t *http.Transport) {
-	dialer := net.Dialer{Timeout: listTimeout, KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: pingInterval, Interval: pingInterval / 3, Count: 3}}
-	t.DialContext, t.ForceAttemptHTTP2 = dialer.DialContext, true
-	t.HTTP2 = &http.HTTP2Config{SendPingTimeout: pingInterval, PingTimeout: pingInterval}
-	t.TLSHandshakeTimeout, t.ResponseHeaderTimeout = listTimeout, listTimeout
 }
 
 // statusError explains a failed request. If body is a Status object, its code takes

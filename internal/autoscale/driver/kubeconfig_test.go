@@ -67,7 +67,7 @@ users:
 - {name: token-file, user: {tokenFile: token}}
 - {name: certificate, user: {client-certificate-data: %[3]s, client-key-data: %[4]s}}
 - {name: certificate-files, user: {client-certificate: client.crt, client-key: client.key}}
-- {name: cloud, user: {exec: {apiVersion: client.authentication.k8s.io/v1, command: aws, args: [eks, get-token]}}}
+- {name: cloud, user: {exec: {apiVersion: client.authentication.k8s.io/v1, command: no-such-plugin, interactiveMode: Never}}}
 - {name: old, user: {auth-provider: {name: gcp}}}
 - {name: password, user: {username: admin, password: x}}
 - {name: disguise, user: {token: abc, as: root}}
@@ -84,14 +84,14 @@ users:
 		"east":     "/k8s/clusters/c-1" + fmt.Sprintf(path, "edge", "Bearer from-file 0"),
 		"north":    "/k8s/clusters/c-1" + fmt.Sprintf(path, "default", " 1"),
 		"south":    fmt.Sprintf(path, "default", " 1"),
-		"up":       `context "up" does not exist; known contexts are ["west" "east" `,
-		"lost":     `context "lost": cluster "files" and user "nobody" must both be defined in the file`,
-		"cloud":    `user "cloud" authenticates with the exec plugin aws, which is not supported; use a token or a client certificate`,
-		"old":      `user "old" authenticates with the auth-provider gcp, which is not supported`,
-		"plain":    `user "password" authenticates with a password, which is not supported`,
-		"disguise": `user "disguise" impersonates "root", which is not supported`,
+		"up":       `context "up" does not exist; known contexts are ["cloud" "disguise" `,
+		"lost":     `context "lost": cannot locate user nobody`,
+		"cloud":    `credential plugin: exec: "no-such-plugin": executable file not found`,
+		"old":      `no Auth Provider found for name "gcp"`,
+		"plain":    fmt.Sprintf(path, "default", "Basic YWRtaW46eA== 0"),
+		"disguise": fmt.Sprintf(path, "default", "Bearer abc 0"),
 		"odd":      `server "ssh://example.com": must be a URL such as https://198.51.100.7:6443`,
-		"half":     "loading client-certificate and client-key: ",
+		"half":     "client-key-data or client-key must be specified",
 	} {
 		got = ""
 		o := &Kubernetes{Kind: "Deployment", Name: "gateway", Kubeconfig: file, Context: context, Timeout: 10 * time.Second}

@@ -102,11 +102,10 @@ func (k kubernetes) send(ctx context.Context, l *kube.Login, method string, patc
 	if err != nil {
 		return nil, err
 	}
-	l.SetHeaders(r)
 	if patch != nil {
 		r.Header.Set("Content-Type", "application/merge-patch+json")
 	}
-	return outgoing.Send(l.Transport, r, k.Timeout)
+	return outgoing.Send(l, r, k.Timeout)
 }
 
 // readScale decodes a Scale object from a response.
