@@ -53,6 +53,7 @@ linters:
         - (*net.TCPConn).Close
         - (*net.UDPConn).Close
         - (*net.UnixConn).Close
+        - (*github.com/google/renameio/v2.PendingFile).Cleanup
         - os.RemoveAll
         - fmt.Fprint
         - fmt.Fprintf

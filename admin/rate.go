@@ -5,7 +5,8 @@ import (
 	"sync"
 	"time"
 
-	"meridian/internal/lru"
+	"github.com/hashicorp/golang-lru/v2/simplelru"
+	"golang.org/x/time/rate"
 )
 
 // maxBuckets is the maximum number of tracked callers. The least recently used are
@@ -15,19 +16,15 @@ const maxBuckets = 4096
 // rates holds a token bucket for each caller.
 type rates struct {
 	perSecond float64
-	burst     float64
+	burst     int
 
 	mu      sync.Mutex
-	buckets lru.Map[string, *bucket]
-}
-
-type bucket struct {
-	left float64 // tokens that were left at the time in the next field
-	at   time.Time
+	buckets *simplelru.LRU[string, *rate.Limiter]
 }
 
 func newRates(perSecond float64, burst int) *rates {
-	return &rates{perSecond: perSecond, burst: float64(burst)}
+	buckets, _ := simplelru.NewLRU[string, *rate.Limiter](maxBuckets, nil) // fails only if the size is not positive
+	return &rates{perSecond: perSecond, burst: burst, buckets: buckets}
 }
 
 // take removes a token from a caller's bucket. If the bucket is empty, it returns the
@@ -37,30 +34,19 @@ func (r *rates) take(key string) (wait time.Duration, ok bool) { return r.draw(k
 // allows is like take but does not remove a token.
 func (r *rates) allows(key string) (wait time.Duration, ok bool) { return r.draw(key, 0) }
 
-func (r *rates) draw(key string, tokens float64) (time.Duration, bool) {
+func (r *rates) draw(key string, tokens int) (time.Duration, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	b := r.bucket(key)
+	bucket, ok := r.buckets.Get(key)
+	if !ok {
+		bucket = rate.NewLimiter(rate.Limit(r.perSecond), r.burst)
+		r.buckets.Add(key, bucket)
+	}
 	now := time.Now()
-	b.left = min(r.burst, b.left+r.perSecond*now.Sub(b.at).Seconds())
-	b.at = now
-	if b.left < 1 {
-		return time.Duration((1 - b.left) / r.perSecond * float64(time.Second)), false
+	if left := bucket.TokensAt(now); left < 1 {
+		return time.Duration((1 - left) / r.perSecond * float64(time.Second)), false
 	}
-	b.left -= tokens
-	return 0, true
-}
-
-// bucket returns a caller's bucket, a full one for a new caller. Callers hold mu.
-func (r *rates) bucket(key string) *bucket {
-	b := r.buckets.Get(key)
-	if b == nil {
-		b = &bucket{left: r.burst, at: time.Now()}
-		if r.buckets.Put(key, b); r.buckets.Len() > maxBuckets {
-			r.buckets.Evict(nil)
-		}
-	}
-	return b
+	return 0, bucket.AllowN(now, tokens)
 }
 
 // tooMany is the error for a caller that exceeds a rate limit.

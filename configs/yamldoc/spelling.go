@@ -3,6 +3,8 @@ package yamldoc
 import (
 	"strconv"
 	"strings"
+
+	"github.com/agnivade/levenshtein"
 )
 
 // Quoted is like Quote for the argument of a message that is rarely formatted.
@@ -27,30 +29,10 @@ func Closest(word string, words []string) string {
 	}
 	best, least := "", 3
 	for _, w := range words {
-		if n := distance(strings.ToLower(word), strings.ToLower(w)); n < least && n < len(w)/2+1 {
+		n := levenshtein.ComputeDistance(strings.ToLower(word), strings.ToLower(w))
+		if n < least && n < len(w)/2+1 {
 			best, least = w, n
 		}
 	}
 	return best
-}
-
-// distance returns the Levenshtein distance between the bytes of a and b.
-func distance(a, b string) int {
-	row := make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
-	}
-	for i := range len(a) {
-		diagonal := row[0]
-		row[0] = i + 1
-		for j := range len(b) {
-			cost := diagonal
-			if a[i] != b[j] {
-				cost++
-			}
-			diagonal = row[j+1]
-			row[j+1] = min(cost, row[j]+1, row[j+1]+1)
-		}
-	}
-	return row[len(b)]
 }

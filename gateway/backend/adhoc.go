@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"meridian/internal/lru"
+	"github.com/hashicorp/golang-lru/v2/simplelru"
 )
 
 // maxAdhocOrigins is the number of ad hoc origins that keep their connections. Each URL that a policy sets needs
@@ -18,7 +18,7 @@ const maxAdhocOrigins = 256
 // adhocOrigins is an LRU cache of the origins of URLs that match no configured backend,
 // and of backends that are called with Call.ClientCertificate. It is guarded by Backends.mu.
 type adhocOrigins struct {
-	byKey   lru.Map[string, *origin]
+	byKey   *simplelru.LRU[string, *origin]
 	counts  *counters
 	circuit *circuit // has no rule and no override, so it admits every request
 
@@ -110,13 +110,14 @@ func (b *Backends) adhocOriginFor(config Backend) (*origin, error) {
 // cachedOrigin returns the ad hoc origin for key, and calls create if there is none.
 func (b *Backends) cachedOrigin(key string, create func() *origin) *origin {
 	b.mu.Lock()
-	o := b.adhoc.byKey.Get(key)
+	o, ok := b.adhoc.byKey.Get(key)
 	var evicted *origin
-	if o == nil {
-		o = create()
-		if b.adhoc.byKey.Put(key, o); b.adhoc.byKey.Len() > maxAdhocOrigins {
-			evicted = b.adhoc.byKey.Evict(nil)
+	if !ok {
+		if b.adhoc.byKey.Len() == maxAdhocOrigins {
+			_, evicted, _ = b.adhoc.byKey.RemoveOldest()
 		}
+		o = create()
+		b.adhoc.byKey.Add(key, o)
 	}
 	b.mu.Unlock()
 	if evicted != nil {

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/hashicorp/golang-lru/v2/simplelru"
 )
 
 // Backends owns the state that survives a plan change: circuit breakers, addresses,
@@ -76,6 +78,9 @@ func New(o Options) (*Backends, error) {
 	}
 	n := &counters{}
 	b.adhoc = adhocOrigins{counts: n, circuit: newCircuit("", nil, n, nil, nil)}
+	// NewLRU fails only if the size is not positive.
+	b.adhoc.byKey, _ = simplelru.NewLRU[string, *origin](maxAdhocOrigins, nil)
+	b.pins.order, _ = simplelru.NewLRU[*pin, struct{}](maxPins, nil)
 	b.current.Store(&Set{owner: b})
 	b.metrics = newCollector(b)
 	if o.Registerer != nil {
@@ -189,10 +194,7 @@ func (b *Backends) circuitsAndOrigins() (circuits []*circuit, origins []*origin)
 	defer b.mu.Unlock()
 	circuits = slices.AppendSeq(make([]*circuit, 0, len(b.shared.circuits)), maps.Values(b.shared.circuits))
 	origins = slices.AppendSeq(make([]*origin, 0, len(b.shared.origins)), maps.Values(b.shared.origins))
-	for _, o := range b.adhoc.byKey.All() {
-		origins = append(origins, o)
-	}
-	return circuits, origins
+	return circuits, append(origins, b.adhoc.byKey.Values()...)
 }
 
 // Shutdown closes idle connections and waits for running lookups. In-flight requests

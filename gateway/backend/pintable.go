@@ -5,8 +5,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hashicorp/golang-lru/v2/simplelru"
+
 	"meridian/gateway/record"
-	"meridian/internal/lru"
 )
 
 // Limits on pinned connections. When one is reached, the least recently used connection
@@ -32,11 +33,11 @@ type pin struct {
 // obsolete reports whether the pin's backend or address no longer exists.
 func (p *pin) obsolete() bool { return p.address.removed.Load() || p.origin.retired.Load() }
 
-// pinTable holds all pins. The zero value is ready to use.
+// pinTable holds all pins.
 type pinTable struct {
 	mu     sync.Mutex
 	byConn map[record.ConnID][]*pin // most recently used first
-	order  lru.Map[*pin, *pin]
+	order  *simplelru.LRU[*pin, struct{}]
 }
 
 // of returns the usable pins of a client, most recently used first.
@@ -68,7 +69,8 @@ func (t *pinTable) obtain(client record.Client, e *endpoint, a *address, v httpV
 	case len(own) >= maxPinsPerConn:
 		removed = t.unlink(own[len(own)-1])
 	case t.order.Len() >= maxPins:
-		removed = t.unlink(t.order.Evict(nil))
+		oldest, _, _ := t.order.GetOldest()
+		removed = t.unlink(oldest)
 	}
 	if p == fresh {
 		p.conns = &connPool{transport: o.newTransport(a, v)}
@@ -90,13 +92,13 @@ func (t *pinTable) link(p *pin, now time.Time) {
 		t.byConn = map[record.ConnID][]*pin{}
 	}
 	p.lastUse = now
-	t.order.Put(p, p)
+	t.order.Add(p, struct{}{})
 	t.byConn[p.client.Conn] = slices.Insert(t.byConn[p.client.Conn], 0, p)
 }
 
 // unlink removes p from the table and returns it. The caller holds mu.
 func (t *pinTable) unlink(p *pin) *pin {
-	t.order.Delete(p)
+	t.order.Remove(p)
 	id := p.client.Conn
 	if t.byConn[id] = slices.DeleteFunc(t.byConn[id], func(q *pin) bool { return q == p }); len(t.byConn[id]) == 0 {
 		delete(t.byConn, id)

@@ -81,7 +81,7 @@ func (b *Backends) Probed(results map[string]Probe) {
 			list.markFailing(lower[strings.ToLower(e.name)].FailingAddresses)
 		}
 	}
-	for _, o := range b.adhoc.byKey.All() {
+	for _, o := range b.adhoc.byKey.Values() {
 		if list := o.current.Load(); list != nil && o.variantOf != "" {
 			list.markFailing(lower[o.variantOf].FailingAddresses)
 		}

@@ -104,7 +104,7 @@ func layers() []layer {
 		{path: "node", allow: []string{"*"}, only: "cmd/meridian e2e e2e/bench"},
 		{path: "node/..."}, // see stageMayImport
 		{path: "node/state/election", allow: words, pure: true},
-		{path: "cmd/meridian/demo", allow: []string{"internal/storage/atomicfile", "admin/client", "admin/api", "internal/network/dnswire", "routing", "internal/subprocess"}, only: "cmd/meridian e2e"},
+		{path: "cmd/meridian/demo", allow: []string{"admin/client", "admin/api", "internal/network/dnswire", "routing", "internal/subprocess"}, only: "cmd/meridian e2e"},
 		{path: "configs/importing/importmerge", allow: []string{"configs", "internal/network/dnswire", "routing"}},
 		{path: "configs/importing/importcheck", allow: []string{"configs", "configs/importing/dnsimport", "configs/importing", "dnsserver", "internal/network/dnswire", "routing"}},
 		{path: "cmd/meridian/announcer", allow: []string{"admin/api", "admin/client", "configs"}},
@@ -114,7 +114,7 @@ func layers() []layer {
 			"admin/api", "configs", "configs/importing", "configs/importing/importcheck",
 			"configs/importing/importmerge", "node", "node/declare/plans/resource",
 		}},
-		{path: "cmd/meridian/login", allow: []string{"admin/api", "admin/client", "internal/storage/atomicfile"}},
+		{path: "cmd/meridian/login", allow: []string{"admin/api", "admin/client"}},
 		{path: "cmd/meridian/output", allow: []string{"configs"}},
 		{path: "cmd/meridian/policytest", allow: []string{
 			"admin/api", "gateway/mtls", "gateway/policy", "gateway/policy/subscription", "internal/text/textfile",
@@ -133,7 +133,7 @@ func layers() []layer {
 		}},
 		{path: "cmd/meridian/zoneexport", allow: []string{
 			"admin/api", "admin/client", "configs", "dnsserver", "internal/network/dnswire",
-			"internal/storage/atomicfile", "routing",
+			"routing",
 		}},
 		{path: "cmd/meridian", allow: []string{
 			"admin/api", "admin/client", "cmd/meridian/demo", "configs", "configs/importing",

@@ -53,11 +53,10 @@ func (m *Map[K, V]) Delete(key K) {
 	}
 }
 
-// Evict removes and returns the least recently used value that is evictable. If evictable is nil,
-// all values are.
+// Evict removes and returns the least recently used value that is evictable.
 func (m *Map[K, V]) Evict(evictable func(V) bool) (evicted V) {
 	for key, value := range m.All() {
-		if evictable == nil || evictable(value) {
+		if evictable(value) {
 			m.Delete(key)
 			return value
 		}

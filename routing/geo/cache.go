@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/google/renameio/v2"
 )
 
 // CacheDir returns the directory for Options.CacheDir in a node's data directory.
@@ -55,21 +57,20 @@ func (c *cache) save(digest string, l *layer, info databaseInfo) {
 	}
 }
 
-// write replaces a cache file atomically. It skips fsync, because the checksum detects damage from
-// a crash.
+// write replaces a cache file atomically.
 func (c *cache) write(digest string, l *layer, info databaseInfo) error {
 	if err := os.Mkdir(c.dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	f, err := os.CreateTemp(c.dir, digest+cacheSuffix+".*")
+	f, err := renameio.TempFile(c.dir, c.path(digest))
 	if err != nil {
 		return err
 	}
-	defer os.RemoveAll(f.Name())
-	if err := errors.Join(encodeLayer(f, digest, l, info), f.Close()); err != nil {
+	defer f.Cleanup()
+	if err := encodeLayer(f, digest, l, info); err != nil {
 		return err
 	}
-	return os.Rename(f.Name(), c.path(digest))
+	return f.CloseAtomicallyReplace()
 }
 
 // prune removes unused cache files, including temporary files left by a crash. It also removes the

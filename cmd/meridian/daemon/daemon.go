@@ -3,13 +3,11 @@ package daemon
 import (
 	"context"
 	"log/slog"
-	"net"
 	"os"
-	"strconv"
 	"syscall"
 	"time"
 
-	"golang.org/x/sys/unix"
+	systemd "github.com/coreos/go-systemd/v22/daemon"
 
 	"meridian/admin/api"
 )
@@ -99,7 +97,7 @@ func (r *ReloadQueue) request(ctx context.Context) {
 	r.done = done
 	go func() {
 		defer close(done)
-		Notify("RELOADING=1\nMONOTONIC_USEC=" + monotonic())
+		Notify("RELOADING=1\n" + systemd.SdNotifyMonotonicUsec())
 		r.Show(r.Node.Reload(ctx))
 		if ctx.Err() == nil {
 			Notify("READY=1")
@@ -137,26 +135,4 @@ func (r *ReloadQueue) Wait() {
 
 // Notify sends the node's state to systemd (sd_notify(3)), if it is the supervisor.
 // Errors are ignored, because the node works without it.
-func Notify(state string) {
-	name := os.Getenv("NOTIFY_SOCKET")
-	if name == "" {
-		return
-	}
-	if name[0] == '@' { // an abstract socket
-		name = "\x00" + name[1:]
-	}
-	c, err := net.DialUnix("unixgram", nil, &net.UnixAddr{Name: name, Net: "unixgram"})
-	if err != nil {
-		return
-	}
-	_, _ = c.Write([]byte(state))
-	_ = c.Close()
-}
-
-// monotonic returns the monotonic clock in microseconds, which systemd requires in a
-// reload notification.
-func monotonic() string {
-	var t unix.Timespec
-	_ = unix.ClockGettime(unix.CLOCK_MONOTONIC, &t) // cannot fail for this clock
-	return strconv.FormatInt(t.Nano()/1000, 10)
-}
+func Notify(state string) { _, _ = systemd.SdNotify(false, state) }

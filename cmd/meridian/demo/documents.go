@@ -12,7 +12,7 @@ import (
 	"text/template"
 	"time"
 
-	"meridian/internal/storage/atomicfile"
+	"github.com/google/renameio/v2"
 )
 
 // Probe settings of the demo's service document.
@@ -107,7 +107,7 @@ func render(t *template.Template, name, to string, f templateData) error {
 
 // replaceFile writes a file atomically, as editors do.
 func replaceFile(name string, data []byte) error {
-	if err := atomicfile.Write(name, data, 0o600); err != nil {
+	if err := renameio.WriteFile(name, data, 0o600, renameio.WithTempDir(filepath.Dir(name))); err != nil {
 		return fmt.Errorf("writing document: %w", err)
 	}
 	return nil

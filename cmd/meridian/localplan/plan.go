@@ -12,6 +12,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/google/renameio/v2"
 	"go.yaml.in/yaml/v4"
 
 	"meridian/cmd/meridian/yamledit"
@@ -96,7 +97,7 @@ func (p *Files) IncludeDirs() (dirs []string) {
 
 // Save writes all changed files under temporary names, and then renames them.
 func (p *Files) Save() error {
-	var renames [][2]string
+	var pending []*renameio.PendingFile
 	for _, name := range p.changed {
 		path := filepath.Join(p.Dir, name)
 		if target, err := filepath.EvalSymlinks(path); err == nil {
@@ -105,19 +106,19 @@ func (p *Files) Save() error {
 		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 			return err
 		}
-		f, err := os.CreateTemp(filepath.Dir(path), ".meridian-")
+		f, err := renameio.TempFile(filepath.Dir(path), path)
 		if err != nil {
 			return err
 		}
-		defer os.RemoveAll(f.Name())
+		defer f.Cleanup()
 		_, err = f.Write(p.Texts[name])
-		if err = errors.Join(err, copyPermissions(f, path), f.Sync(), f.Close()); err != nil {
+		if err = errors.Join(err, copyPermissions(f.File, path), f.Sync()); err != nil {
 			return err
 		}
-		renames = append(renames, [2]string{f.Name(), path})
+		pending = append(pending, f)
 	}
-	for _, r := range renames {
-		if err := os.Rename(r[0], r[1]); err != nil {
+	for _, f := range pending {
+		if err := f.CloseAtomicallyReplace(); err != nil {
 			return err
 		}
 	}

@@ -12,9 +12,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/google/renameio/v2"
+
 	"meridian/admin/api"
 	"meridian/admin/client"
-	"meridian/internal/storage/atomicfile"
 )
 
 // Session is the result of meridian login.
@@ -99,7 +100,7 @@ func (all Sessions) Save() error {
 		data, err = json.Marshal(all)
 	}
 	if err == nil {
-		err = atomicfile.Write(path, data, 0o600)
+		err = writePrivate(path, data)
 	}
 	if err != nil {
 		return fmt.Errorf("saving the sessions: %w; set XDG_CONFIG_HOME to a directory that you can write", err)
@@ -117,4 +118,17 @@ func (s Session) End(ctx context.Context, o client.Options) error {
 	defer c.Close()
 	_, err = c.Logout(ctx, api.ChangeOptions{Reason: "signed out"})
 	return err
+}
+
+// writePrivate replaces a file with one that only its owner can read. renameio.WriteFile would keep the old mode.
+func writePrivate(path string, data []byte) error {
+	f, err := renameio.TempFile(filepath.Dir(path), path)
+	if err != nil {
+		return err
+	}
+	defer f.Cleanup()
+	if _, err := f.Write(data); err != nil {
+		return err
+	}
+	return f.CloseAtomicallyReplace()
 }

@@ -6,11 +6,12 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/google/renameio/v2"
+
 	"meridian/admin/api"
 	"meridian/admin/client"
 	"meridian/cmd/meridian/remoteplan"
 	"meridian/configs"
-	"meridian/internal/storage/atomicfile"
 )
 
 // Load compiles a file, or else a node's plan, whose state it adds to o.
@@ -74,7 +75,7 @@ func Save(files []File, dir string) (paths string, err error) {
 		if _, err := os.Stat(path); err == nil && !f.Complete {
 			path += ".incomplete"
 		}
-		if err := atomicfile.Write(path, []byte(f.Text), 0o644); err != nil {
+		if err := renameio.WriteFile(path, []byte(f.Text), 0o644, renameio.WithTempDir(filepath.Dir(path))); err != nil {
 			return "", err
 		}
 		paths += path + "\n"

@@ -5,6 +5,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
+
+	"github.com/google/renameio/v2"
 
 	"meridian/internal/storage/diskspace"
 )
@@ -23,6 +26,10 @@ func (l *Log) load() {
 	l.files = map[ID]file{}
 	entries, _ := os.ReadDir(l.dir)
 	for _, e := range entries {
+		if strings.HasPrefix(e.Name(), ".") { // left by a crash during replace
+			_ = os.Remove(filepath.Join(l.dir, e.Name()))
+			continue
+		}
 		s, ok := parseFileName(e.Name())
 		info, err := e.Info()
 		if !ok || err != nil || info.Size() > MaxSegment {
@@ -104,17 +111,8 @@ func (l *Log) extend(s Segment, lines []byte) error {
 
 // replace writes a whole segment atomically.
 func (l *Log) replace(c Chunk) error {
-	temp := filepath.Join(l.dir, tempName)
-	f, err := os.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
+	if err := renameio.WriteFile(l.path(c.Segment), c.Data, 0o600, renameio.WithTempDir(l.dir)); err != nil {
 		return err
-	}
-	_, err = f.Write(c.Data)
-	if err = errors.Join(err, f.Sync(), f.Close()); err == nil {
-		err = os.Rename(temp, l.path(c.Segment))
-	}
-	if err != nil {
-		return errors.Join(err, os.Remove(temp))
 	}
 	l.add(c.Segment, len(c.Data))
 	return nil

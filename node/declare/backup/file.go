@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/google/renameio/v2"
+
 	"meridian/admin/api"
 )
 
@@ -21,17 +23,16 @@ func Save(path string, from io.Reader) (b api.Backup, err error) {
 	if old != nil && !old.Mode().IsRegular() {
 		return b, fmt.Errorf("%s is not a regular file", path)
 	}
-	f, err := os.CreateTemp(filepath.Dir(path), ".meridian-backup-*")
+	f, err := renameio.TempFile(filepath.Dir(path), path)
 	if err != nil {
 		return b, fmt.Errorf("writing %s: %w", path, err)
 	}
-	defer os.RemoveAll(f.Name())
-	b, err = Verify(io.TeeReader(from, f))
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
+	defer f.Cleanup()
+	if b, err = Verify(io.TeeReader(from, f)); err != nil {
 		return b, fmt.Errorf("writing %s: %w", path, err)
 	}
 	if b.Incomplete && old != nil && old.Size() > 0 {
 		return b, fmt.Errorf("%s was not replaced, because the new backup is incomplete: %s. Use another node or a new file name", path, strings.Join(b.Warnings, "; "))
 	}
-	return b, errors.Join(os.Rename(f.Name(), path), syncDir(filepath.Dir(path)))
+	return b, errors.Join(f.CloseAtomicallyReplace(), syncDir(filepath.Dir(path)))
 }
