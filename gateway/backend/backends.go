@@ -74,13 +74,11 @@ func New(o Options) (*Backends, error) {
 	}
 	b := &Backends{
 		options: o.orDefaults(), shared: newSharedState(0), renewSignal: make(chan struct{}, 1),
-		activity: map[activityKey]*activitySample{},
+		activity: map[activityKey]*activitySample{}, pins: newPinTable(),
 	}
 	n := &counters{}
 	b.adhoc = adhocOrigins{counts: n, circuit: newCircuit("", nil, n, nil, nil)}
-	// NewLRU fails only if the size is not positive.
-	b.adhoc.byKey, _ = simplelru.NewLRU[string, *origin](maxAdhocOrigins, nil)
-	b.pins.order, _ = simplelru.NewLRU[*pin, struct{}](maxPins, nil)
+	b.adhoc.byKey, _ = simplelru.NewLRU[string, *origin](maxAdhocOrigins, nil) // fails only if the size is not positive
 	b.current.Store(&Set{owner: b})
 	b.metrics = newCollector(b)
 	if o.Registerer != nil {

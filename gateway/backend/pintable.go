@@ -40,6 +40,11 @@ type pinTable struct {
 	order  *simplelru.LRU[*pin, struct{}]
 }
 
+func newPinTable() pinTable {
+	order, _ := simplelru.NewLRU[*pin, struct{}](maxPins, nil) // fails only if the size is not positive
+	return pinTable{byConn: map[record.ConnID][]*pin{}, order: order}
+}
+
 // of returns the usable pins of a client, most recently used first.
 func (t *pinTable) of(client record.Client) (pins []*pin) {
 	t.mu.Lock()
@@ -88,9 +93,6 @@ func (t *pinTable) obtain(client record.Client, e *endpoint, a *address, v httpV
 
 // link adds p as the most recently used pin. The caller holds mu.
 func (t *pinTable) link(p *pin, now time.Time) {
-	if t.byConn == nil {
-		t.byConn = map[record.ConnID][]*pin{}
-	}
 	p.lastUse = now
 	t.order.Add(p, struct{}{})
 	t.byConn[p.client.Conn] = slices.Insert(t.byConn[p.client.Conn], 0, p)

@@ -18,7 +18,7 @@ type closeCounter struct {
 func (c *closeCounter) CloseIdleConnections() { c.closes++ }
 
 func TestPinsAreBounded(t *testing.T) {
-	var table pinTable
+	table := newPinTable()
 	transport, now := &closeCounter{}, time.Now()
 	e := &endpoint{origin: &origin{config: dialConfig{timeouts: Timeouts{Idle: time.Minute}}, transport: func(TransportOptions) http.RoundTripper { return transport }}}
 	a, other := &address{}, &address{}
