@@ -2,6 +2,7 @@ package configs
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/x509"
 	"encoding/pem"
 	"slices"
@@ -68,7 +69,7 @@ func (c *secretCompiler) checkCertificateSources(d *ClientCertificateDocument, p
 // which ends with a line break, and the certificate.
 func (c *secretCompiler) publicCertificate(name string, p *yamldoc.Path) ([]byte, *mtls.Certificate) {
 	f := c.bundle.File(name)
-	if f == nil || !c.rejectPrivateKey(f, p) {
+	if f == nil || !c.rejectPrivateKey(f, p) || !c.r.Check(p, certfile.CheckBlocks(f.Data)) {
 		return nil, nil
 	}
 	cert, err := mtls.Parse(f.Data, "")
@@ -230,7 +231,7 @@ func (c *secretCompiler) clientTrust(d *ClientAuthDocument, p *yamldoc.Path) *mt
 		return nil
 	}
 	trust, err := mtls.NewTrust(cas.Data, nil)
-	if err != nil {
+	if err = cmp.Or(certfile.CheckBlocks(cas.Data), err); err != nil {
 		c.r.Fail(p.Key("caFile"), "cannot use %s: %v", yamldoc.Quote(d.CAFile), err)
 		return nil
 	}

@@ -106,44 +106,13 @@ func readSecret(in io.Reader, file string) (data []byte, err error) {
 // secretText normalizes data if it is text, and returns it unchanged if it is binary.
 // The note explains any treatment that the user may not expect.
 func secretText(data []byte) (value []byte, note string) {
-	text, marked := bytes.CutPrefix(data, []byte("\ufeff"))
-	if marked {
-		note = "removed the byte-order mark (use --binary to keep it)"
+	isControl := func(r rune) bool { return unicode.IsControl(r) && !strings.ContainsRune("\t\r\n", r) }
+	text, err := textfile.Decode(data)
+	if err != nil || !utf8.Valid(text) || bytes.ContainsFunc(text, isControl) {
+		return data, fmt.Sprintf("the input is not Unicode text, so all %d bytes are stored unchanged", len(data))
 	}
-	if letters, _ := countCharacters(text); letters == 0 {
-		// Random bytes can start with a UTF-16 byte-order mark by chance, so also check that
-		// the rest looks like text.
-		marked = bytes.HasPrefix(data, []byte("\xff\xfe")) || bytes.HasPrefix(data, []byte("\xfe\xff"))
-		decoded, err := textfile.Decode(data)
-		if letters, ascii := countCharacters(decoded); !marked || err != nil || 2*ascii < letters || letters == 0 {
-			if line := withoutLineEnd(data); len(line) < len(data) && !bytes.ContainsFunc(line, unicode.IsControl) {
-				return line, "the text is not UTF-8; removed only its final line break (use --binary to keep it)"
-			}
-			return data, fmt.Sprintf("the input is not text, so all %d bytes are stored unchanged", len(data))
-		}
-		text, note = decoded, "converted the text from UTF-16 to UTF-8 (use --binary to store it unchanged)"
+	if !bytes.Equal(text, data) {
+		note = "the input has a byte-order mark, so it is stored as UTF-8 without it (use --binary to keep it)"
 	}
-	return withoutLineEnd(text), note
-}
-
-func withoutLineEnd(text []byte) []byte {
-	return bytes.TrimSuffix(bytes.TrimSuffix(text, []byte("\n")), []byte("\r"))
-}
-
-// countCharacters returns the number of characters in data, and how many of them are
-// ASCII. It returns zeros if data is not text.
-func countCharacters(data []byte) (all, ascii int) {
-	if !utf8.Valid(data) {
-		return 0, 0
-	}
-	for _, r := range string(data) {
-		if unicode.IsControl(r) && !strings.ContainsRune("\t\r\n", r) || r == utf8.RuneError {
-			return 0, 0
-		}
-		all++
-		if r < utf8.RuneSelf {
-			ascii++
-		}
-	}
-	return all, ascii
+	return bytes.TrimSuffix(bytes.TrimSuffix(text, []byte("\n")), []byte("\r")), note
 }

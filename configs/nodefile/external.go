@@ -2,7 +2,6 @@ package nodefile
 
 import (
 	"cmp"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"strings"
@@ -179,8 +178,11 @@ func checkCAs(name string) error {
 		return nil
 	}
 	data, err := textfile.Read(name, certfile.MaxSize)
-	if err == nil && !x509.NewCertPool().AppendCertsFromPEM(data) {
-		err = fmt.Errorf("reading %s: the file contains no PEM certificate%s", name, certfile.ConversionHint(data))
+	if err != nil {
+		return err
 	}
-	return err
+	if _, err := certfile.Pool(data); err != nil {
+		return fmt.Errorf("reading %s: %w", name, err)
+	}
+	return nil
 }

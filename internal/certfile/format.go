@@ -11,6 +11,9 @@ import (
 
 // KeyPair is tls.X509KeyPair with a ConversionHint in its error.
 func KeyPair(chain, key []byte) (tls.Certificate, error) {
+	if err := CheckBlocks(chain); err != nil {
+		return tls.Certificate{}, err
+	}
 	pair, err := tls.X509KeyPair(chain, key)
 	if err != nil {
 		err = fmt.Errorf("%w%s", err, cmp.Or(ConversionHint(chain), ConversionHint(key)))
@@ -20,6 +23,9 @@ func KeyPair(chain, key []byte) (tls.Certificate, error) {
 
 // Pool returns the certificates in PEM data, of which there must be at least one.
 func Pool(data []byte) (*x509.CertPool, error) {
+	if err := CheckBlocks(data); err != nil {
+		return nil, err
+	}
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(data) {
 		return nil, errors.New("the file contains no PEM certificate" + ConversionHint(data))
@@ -27,9 +33,24 @@ func Pool(data []byte) (*x509.CertPool, error) {
 	return pool, nil
 }
 
+// CheckBlocks returns an error if files were concatenated so that a PEM block does not start
+// its line. encoding/pem would silently skip that block.
+func CheckBlocks(data []byte) error {
+	for _, joint := range []string{"----------BEGIN ", "\ufeff-----BEGIN "} {
+		if before, _, found := bytes.Cut(data, []byte(joint)); found {
+			line := 1 + bytes.Count(before, []byte("\n"))
+			return fmt.Errorf("line %d has %q, but -----BEGIN must be at the start of a line", line, joint)
+		}
+	}
+	return nil
+}
+
 // ConversionHint returns a suffix for an error message that says how to convert data to PEM.
 // It returns "" if it does not recognize the format.
 func ConversionHint(data []byte) string {
+	if err := CheckBlocks(data); err != nil {
+		return "; " + err.Error()
+	}
 	// The binary formats are ASN.1 sequences that differ in their first element.
 	switch first := sequenceContent(data); {
 	case bytes.HasPrefix(first, []byte{2, 1, 3}): // version 3

@@ -2,60 +2,37 @@ package textfile
 
 import (
 	"bytes"
-	"encoding/binary"
-	"errors"
-	"unicode/utf16"
+	"fmt"
 	"unicode/utf8"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
-// Decode converts the content of a file to UTF-8 without a byte-order mark. It detects
-// UTF-16, which PowerShell writes, by the byte-order mark or by the zero byte in the
-// first ASCII character. If the file uses CR line endings, they are converted to LF.
-// Text in a legacy code page is returned unchanged, because the code page cannot be
-// detected; the caller reports the invalid bytes.
+// Decode converts data that starts with a byte-order mark to UTF-8 without the mark. All other
+// data is returned unchanged, so binary formats such as DER stay intact. Parsers of text must
+// therefore refuse invalid UTF-8, for example with CheckUTF8.
 func Decode(data []byte) ([]byte, error) {
-	if len(data) > 1 && data[0] == 0x30 && data[1]&0xfc == 0x80 { // DER, such as a revocation list, and never valid text
-		return data, nil
+	text, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), data)
+	if err != nil {
+		return nil, err
 	}
-	if order := utf16Order(data); order != nil {
-		if len(data)%2 != 0 {
-			return nil, errors.New("the UTF-16 text ends in the middle of a character; check that the file is complete, or save it as UTF-8")
-		}
-		units := make([]uint16, 0, len(data)/2)
-		for ; len(data) > 0; data = data[2:] {
-			units = append(units, order.Uint16(data))
-		}
-		data = []byte(string(utf16.Decode(units)))
+	// The decoder replaces invalid UTF-16 with U+FFFD instead of returning an error.
+	if before, _, found := bytes.Cut(text, []byte("\ufffd")); found && !bytes.HasSuffix(data, text) {
+		line := 1 + bytes.Count(before, []byte("\n"))
+		return nil, fmt.Errorf("line %d is not valid UTF-16; check that the file is complete, or save it as UTF-8", line)
 	}
-	data = bytes.TrimPrefix(data, []byte("\ufeff"))
-	if bytes.IndexByte(data, '\n') < 0 {
-		data = bytes.ReplaceAll(data, []byte("\r"), []byte("\n"))
-	}
-	return repairConcatenated(data), nil
+	return text, nil
 }
 
-// repairConcatenated fixes text that was produced by concatenating files. It removes
-// the byte-order marks of the later files, and inserts a line break between two PEM
-// blocks if the first file did not end with one.
-func repairConcatenated(data []byte) []byte {
-	for _, joint := range [][2]string{
-		{"\n\ufeff", "\n"},
-		{"-----\ufeff-----BEGIN ", "-----\n-----BEGIN "},
-		{"----------BEGIN ", "-----\n-----BEGIN "},
-	} {
-		data = bytes.ReplaceAll(data, []byte(joint[0]), []byte(joint[1]))
-	}
-	return data
-}
-
-// utf16Order returns the byte order of UTF-16 text, or nil if data is not UTF-16.
-func utf16Order(data []byte) binary.ByteOrder {
-	switch {
-	case len(data) < 2:
-	case data[0] == 0xff && data[1] == 0xfe, data[0] != 0 && data[0] < utf8.RuneSelf && data[1] == 0:
-		return binary.LittleEndian
-	case data[0] == 0xfe && data[1] == 0xff, data[0] == 0 && data[1] != 0 && data[1] < utf8.RuneSelf:
-		return binary.BigEndian
+// CheckUTF8 returns an error that names the first line with invalid UTF-8, if there is one.
+func CheckUTF8(text []byte) error {
+	number := 0
+	for line := range bytes.Lines(text) {
+		if number++; !utf8.Valid(line) {
+			return fmt.Errorf("line %d is not valid UTF-8; save the file as UTF-8, "+
+				"not in a code page such as Windows-1252", number)
+		}
 	}
 	return nil
 }

@@ -2,7 +2,6 @@ package textfile_test
 
 import (
 	"encoding/binary"
-	"encoding/pem"
 	"os"
 	"path/filepath"
 	"strings"
@@ -36,26 +35,35 @@ func utf16Text(text string, order binary.AppendByteOrder) string {
 func TestEncodings(t *testing.T) {
 	const text = "name: Ställe 東京 🗼\n# ende\n"
 	for what, data := range map[string]string{
-		"UTF-8":                 text,
-		"UTF-8 with a mark":     "\ufeff" + text,
-		"UTF-16LE with a mark":  utf16Text("\ufeff"+text, binary.LittleEndian),
-		"UTF-16BE with a mark":  utf16Text("\ufeff"+text, binary.BigEndian),
-		"UTF-16LE without mark": utf16Text(text, binary.LittleEndian),
-		"UTF-16BE without mark": utf16Text(text, binary.BigEndian),
-		"lines that end in CR":  strings.ReplaceAll(text, "\n", "\r"),
-		"two files by cat":      "\ufeffname: Ställe 東京 🗼\n\ufeff# ende\n",
+		"UTF-8":                text,
+		"UTF-8 with a mark":    "\ufeff" + text,
+		"UTF-16LE with a mark": utf16Text("\ufeff"+text, binary.LittleEndian),
+		"UTF-16BE with a mark": utf16Text("\ufeff"+text, binary.BigEndian),
 	} {
 		if got, err := textfile.Read(save(t, data), 1000); err != nil || string(got) != text {
 			t.Errorf("%s: got %q, %v; want %q", what, got, err, text)
 		}
 	}
-	for data, want := range map[string]string{"": "", "a": "a", "\ufeff": "", "a\r\nb\rc": "a\r\nb\rc", "St\xe4lle": "St\xe4lle"} {
+	const der = "\x30\x81\x90\x17\x0d260101000000Z"
+	for data, want := range map[string]string{
+		"": "", "a": "a", "\ufeff": "", "a\rb": "a\rb", "St\xe4lle": "St\xe4lle", "\ufeff\ufffd": "\ufffd", der: der,
+	} {
 		if got, err := textfile.Read(save(t, data), 1000); err != nil || string(got) != want {
 			t.Errorf("%q: got %q, %v; want %q", data, got, err, want)
 		}
 	}
-	if _, err := textfile.Read(save(t, utf16Text(text, binary.LittleEndian)+"x"), 1000); err == nil || !strings.Contains(err.Error(), "middle of a character") {
-		t.Errorf("half a character: got %v; want it named", err)
+}
+
+func TestInvalidTextIsRefused(t *testing.T) {
+	start := utf16Text("\ufeffa\nb", binary.LittleEndian)
+	for what, data := range map[string]string{"half a character": start + "x", "a lone surrogate": start + "\x00\xd8c\x00"} {
+		name := save(t, data)
+		if _, err := textfile.Read(name, 1000); err == nil || !strings.Contains(err.Error(), name+": line 2 is not valid UTF-16") {
+			t.Errorf("%s: got %v; want the file and the line", what, err)
+		}
+	}
+	if err := textfile.CheckUTF8([]byte("ä\nSt\xe4lle")); err == nil || !strings.Contains(err.Error(), "line 2 is not valid UTF-8") {
+		t.Errorf("a code page: got %v; want the line", err)
 	}
 }
 
@@ -114,28 +122,6 @@ func TestPipes(t *testing.T) {
 	}
 	if err := <-written; err != nil {
 		t.Error(err)
-	}
-}
-
-// TestCertificatesBehindEachOther: no certificate of a file that cat made of
-// several is lost, whatever they were saved in.
-func TestCertificatesBehindEachOther(t *testing.T) {
-	block := strings.TrimSpace(string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: []byte("one of three")})))
-	for what, one := range map[string]string{
-		"plain":                     block + "\n",
-		"no last line end":          block,
-		"mark":                      "\ufeff" + block + "\r\n",
-		"mark and no last line end": "\ufeff" + block,
-		"UTF-16":                    utf16Text("\ufeff"+block, binary.LittleEndian),
-	} {
-		data, err := textfile.Read(save(t, one+one+one), 10000)
-		found := 0
-		for b, rest := pem.Decode(data); b != nil; b, rest = pem.Decode(rest) {
-			found++
-		}
-		if err != nil || found != 3 {
-			t.Errorf("%s: got %d certificates, %v; want 3 of %q", what, found, err, data)
-		}
 	}
 }
 
