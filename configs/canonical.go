@@ -246,6 +246,7 @@ func (s *storedBundle) open(prev *Bundle, name string) (*Bundle, error) {
 	}
 	b.AllowPolicyMemory(math.MaxInt64) // a primary has accepted it, possibly before there was a limit
 	b.migrated.Store(addedKeys || s.Migrated)
+	b.migrateFiles()
 	if b.Hash == s.Hash {
 		return b, nil
 	}

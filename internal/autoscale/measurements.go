@@ -44,8 +44,9 @@ func ReadMeasurements(text []byte, measures []string, order calendar.DateOrder) 
 // column and all measures. If there is none, a row with just a time column is accepted, so that the
 // caller can report what is missing.
 func openMeasurements(text []byte, measures []string) (*table.Reader, error) {
+	var rows *table.Reader
 	for _, required := range [][]string{measures, nil} {
-		rows := table.Open(text, table.Options{IsHeader: func(row table.Row) bool {
+		rows = table.Open(text, table.Options{IsHeader: func(row table.Row) bool {
 			return len(row) > 1 && slices.ContainsFunc(row, isTimeColumn) && !slices.ContainsFunc(required, func(name string) bool {
 				columns, _ := row.Find(name)
 				return len(columns) == 0
@@ -55,7 +56,15 @@ func openMeasurements(text []byte, measures []string) (*table.Reader, error) {
 			return rows, nil
 		}
 	}
-	return nil, errors.New(`no header: the table must have a row with "time" and the names of the metrics, separated by commas, semicolons or tabs`)
+	first, err := rows.Next()
+	switch {
+	case err != nil:
+		return nil, err
+	case first == nil:
+		return nil, errors.New("no header: the file is empty")
+	}
+	return nil, first[0].Problemf(`no header: the table must have a row with "time" and the names of the metrics, `+
+		"separated by commas, semicolons or tabs; the first row is %s", first)
 }
 
 // measurementReader holds the state of ReadMeasurements.

@@ -161,7 +161,7 @@ func (p *latencyParser) next() bool {
 	}
 	p.count++
 	p.line = row[0].Line
-	switch foreign := slices.IndexFunc(row, func(c table.Cell) bool { return !utf8.ValidString(c.Text) }); {
+	switch foreign := slices.IndexFunc(row, func(c table.Cell) bool { return !utf8.ValidString(c.Raw) }); {
 	case foreign >= 0:
 		p.report(row[foreign].Invalid("text"))
 	case row[0].IsError() && strings.HasPrefix(row[0].Raw, "#"): // a spreadsheet error such as #N/A could also be a comment, so only warn
@@ -189,7 +189,7 @@ func (p *latencyParser) checkColumns(row table.Row) bool {
 	case first && len(row.Trimmed()) == 1:
 		p.errorAt(start, "%.80q: a title must be followed by a header with client, location and ms", row[0].Text)
 	case len(row) < least || len(row) > most:
-		p.errorAt(start, "%d columns: must be %d, separated by %q", len(row), least, p.rows.Separator)
+		p.errorAt(start, "%d columns: must be %d, separated by %q; the row is %s", len(row), least, p.rows.Separator, row)
 	default:
 		return true
 	}
@@ -303,10 +303,9 @@ func openLatency(data []byte, isRow func(table.Row) bool) *table.Reader {
 		uncommented := bytes.Clone(data)
 		uncommented[at[0]] = ' '
 		r := table.Open(uncommented, options)
-		peek := *r
-		first, _ := peek.Next()
+		first, _ := r.Next()
 		if width := len(r.Header.Trimmed()); width == 3 || width > 3 && width == len(first.Trimmed()) {
-			return r
+			return table.Open(uncommented, options)
 		}
 	}
 	return rows

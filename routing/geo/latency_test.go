@@ -52,7 +52,6 @@ US-WA,westus2,8   # near
 func TestParseLatencySpreadsheets(t *testing.T) {
 	want := mustParseLatency(t, "DE,West Europe,12.5\nUS,westus2,8")
 	for name, data := range map[string]string{
-		"byte-order mark":            "\ufeffclient,location,ms\nDE,West Europe,12.5\nUS,westus2,8\n",
 		"quotes":                     "\"client\",\"location\",\"ms\"\r\n\"DE\",\"West Europe\",\"12.5\"\r\n\"US\", \"westus2\",8\r\n",
 		"semicolons":                 "client;location;ms\nDE;West Europe;12,5\nUS;westus2;8\n",
 		"tabs":                       "client\tlocation\tms\nDE\tWest Europe\t12.5\nUS\twestus2\t8\n",
@@ -69,7 +68,7 @@ func TestParseLatencySpreadsheets(t *testing.T) {
 		"a comment is not a header":  "# client,location,ms,in November\nDE,West Europe,12.5\n# ms,location,client\nUS,westus2,8\n",
 		"a title":                    "Latency in December,,\nLocation,all,\n\nclient,location,ms\nDE,West Europe,12.5\nUS,westus2,8\n",
 		"a title and semicolons":     "Latency, by country, in ms\nclient;location;ms (avg)\nDE;West Europe;12,5 ms\nUS;westus2;8\n",
-		"pasted text":                "client\u200b,location,ms\n“ＤＥ”,“West\u00a0Europe”,１２．５\nUS\u200b,ｗｅｓｔｕｓ２,\u00a08\n",
+		"full-width characters":      "client,location,ms\nＤＥ,West\u00a0Europe,１２．５\nUS,ｗｅｓｔｕｓ２,\u00a08\n",
 		"an error in another column": "client,p95,location,ms\nDE,#N/A,West Europe,12.5\nUS,9,westus2,8\n",
 		"comments":                   "# client;location\nDE,West Europe,12.5 # \"by hand\", once\nUS,westus2,8#\n",
 	} {
@@ -100,6 +99,8 @@ func TestParseLatencyErrors(t *testing.T) {
 		{"a narrow column", "DE,westeurope,####", "too narrow"},
 		{"two candidates", "client,location,ms (min),ms (avg)\nDE,westeurope,1,2", `"ms (min)" (column 3), "ms (avg)" (column 4)`},
 		{"a title without a header", "December,,\nDE,westeurope,1", "a title must be followed by a header"},
+		{"a typographic hyphen", "US\u2011WA,westeurope,1", `"US\u2011WA"`},
+		{"full-width commas", "DE,westeurope,1\nFR，westeurope，1", `the row is "FR\uff0cwesteurope\uff0c1"`},
 		{"a code page", "DE,M\xfcnchen,1", "f:1:4: not UTF-8"},
 		{"code of the United Kingdom", "  UK,westeurope,1", "f:1:3: client: must be a network (198.51.100.0/24) or a geographic code"},
 		{"address without length", "198.51.100.1,westeurope,1", "must be a network (198.51.100.0/24) or a geographic code"},

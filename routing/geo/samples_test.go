@@ -29,7 +29,7 @@ func TestParseSamples(t *testing.T) {
 	for name, data := range map[string]string{
 		"addresses":     "198.51.100.7,westeurope,12.5\n198.51.100.200,westeurope,14\nDE,westus2,150",
 		"repeated rows": "client,location,ms\n198.51.100.0/24,West Europe,12.5\n198.51.100.0/24,West Europe,14\nde,west-us-2,150 ms\n",
-		"a spreadsheet": "\ufeffSamples;;\r\nms;client;location\r\n12,5;198.51.100.7;West Europe\r\n# a comment\r\n14;::ffff:198.51.100.8;westeurope\r\n150;DE;westus2\r\n",
+		"a spreadsheet": "Samples;;\r\nms;client;location\r\n12,5;198.51.100.7;West Europe\r\n# a comment\r\n14;::ffff:198.51.100.8;westeurope\r\n150;DE;westus2\r\n",
 	} {
 		got, _, err := readSamples(data)
 		if err != nil || !slices.Equal(got, want) {

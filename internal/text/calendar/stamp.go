@@ -1,6 +1,7 @@
 package calendar
 
 import (
+	"cmp"
 	"math"
 	"regexp"
 	"slices"
@@ -28,10 +29,10 @@ type Stamp struct {
 	HasDate, HasClock bool
 	Clock             time.Duration // since midnight
 
-	numbers [3]int    // the three numbers of the date, in the order in which they were written
-	order   DateOrder // empty if the text does not determine the order
-	usual   DateOrder // the order that is conventional for this format; may be empty
-	offset  time.Duration
+	date   string    // three numbers, in the order in which they were written, separated by spaces
+	order  DateOrder // empty if the text does not determine the order
+	usual  DateOrder // the order that is conventional for this format; may be empty
+	offset time.Duration
 }
 
 // WithClock returns the stamp with the time of day and the UTC offset of another.
@@ -47,31 +48,31 @@ func (s Stamp) UsualOrder() DateOrder { return s.usual }
 // Time returns the time in UTC. It uses order only if the text does not determine the
 // order. It reports false if the date does not exist.
 func (s Stamp) Time(order DateOrder) (time.Time, bool) {
-	if s.order != "" {
-		order = s.order
+	layout := strings.NewReplacer("d", " 2", "m", " 1", "y", " Y").Replace(string(cmp.Or(s.order, order)))[1:]
+	midnight, ok := parseAny(s.date, strings.Replace(layout, "Y", "2006", 1), strings.Replace(layout, "Y", "06", 1))
+	return midnight.Add(s.Clock - s.offset), ok && midnight.Year() >= 1900
+}
+
+// parseAny parses text with the first layout that fits.
+func parseAny(text string, layouts ...string) (time.Time, bool) {
+	for _, layout := range layouts {
+		if t, err := time.Parse(layout, text); err == nil {
+			return t, true
+		}
 	}
-	field := func(letter byte) int { return s.numbers[strings.IndexByte(string(order), letter)] }
-	year, month, day := field('y'), time.Month(field('m')), field('d')
-	if year < 100 {
-		year += 2000
-	}
-	midnight := time.Date(year, month, day, 0, 0, 0, 0, time.UTC)
-	valid := s.HasDate && year >= 1900 && year <= 9999 && DayOf(midnight, time.UTC) == Day{year, month, day}
-	return midnight.Add(s.Clock - s.offset), valid
+	return time.Time{}, false
 }
 
 // StampParser parses dates and times as spreadsheets and monitoring systems write
 // them.
-type StampParser struct{ compact, dotted, clock, token *regexp.Regexp }
+type StampParser struct{ dotted, clock, token *regexp.Regexp }
 
 // NewStampParser returns a parser.
 func NewStampParser() *StampParser {
 	return &StampParser{
-		compact: regexp.MustCompile(`^((?:19|20)\d\d)(\d\d)(\d\d)(?:[t _]?(\d\d)(\d\d)(\d\d)?(z|[+-]\d{4})?)?$`),
-		dotted:  regexp.MustCompile(`(\d{4},? (?:klo |kl\. )?\d\d?)\.(\d\d)(?:\.(\d\d))?$`),
-		clock: regexp.MustCompile(`(午前|午後|上午|下午|오전|오후)? ?(\d\d?)` +
-			`(?:(?:[:h時时시] ?(\d\d?)[分분]?(?:[: ]?(\d\d?(?:[.,]\d+)?)[秒초]?)??|[時时시])(?: ?([ap])\.? ?m\b\.?)?| ?([ap])\.? ?m\b\.?)` +
-			` ?(?:z|utc|gmt)?(?: ?([+-])(\d\d?):?(\d\d)?(?: utc)?)?(?:$|[ ,])`),
+		dotted: regexp.MustCompile(`(\d{4},? \d\d?)\.(\d\d)(?:\.(\d\d))?$`), // 20.05, as in Finland and Denmark
+		clock: regexp.MustCompile(`(午前|午後|上午|下午|오전|오후)? ?(\d+:\d\d(?::\d\d(?:[.,]\d+)?)?)` +
+			`(?: ?([ap])\.? ?m\b\.?)? ?(?:z|utc|gmt)?(?: ?([+-])(\d\d?):?(\d\d)?(?: utc)?)?(?:$|[ ,])`),
 		token: regexp.MustCompile(`\d+|\pL+`),
 	}
 }
@@ -81,20 +82,19 @@ func NewStampParser() *StampParser {
 // times, and the serial numbers of spreadsheets. Full-width characters must have been
 // replaced.
 func (p *StampParser) Parse(text string) (s Stamp, ok bool) {
-	text = strings.Join(strings.Fields(strings.ToLower(text)), " ")
-	if m := p.compact.FindStringSubmatch(text); m != nil {
-		text = m[1] + "-" + m[2] + "-" + m[3]
-		if m[4] != "" {
-			text += " " + strings.TrimSuffix(m[4]+":"+m[5]+":"+m[6], ":") + m[7]
-		}
-	} else if n, err := strconv.ParseFloat(strings.Replace(text, ",", ".", 1), 64); err == nil {
+	compact := []string{"20060102T150405Z0700", "20060102T150405", "20060102150405", "200601021504", "20060102"}
+	if t, ok := parseAny(text, compact...); ok {
+		return stampOf(t, len(text) > len("20060102")), true
+	}
+	if n, err := strconv.ParseFloat(strings.Replace(text, ",", ".", 1), 64); err == nil {
 		return numberStamp(n)
 	}
+	text = strings.Join(strings.Fields(strings.ToLower(text)), " ")
 	if m := p.dotted.FindStringSubmatch(text); m != nil {
 		text = strings.TrimSuffix(text, m[0]) + strings.TrimSuffix(m[1]+":"+m[2]+":"+m[3], ":")
 	}
 	if m := p.clock.FindStringSubmatch(text); m != nil {
-		if !s.setClock(m) {
+		if !s.setClock(m[2], m[1]+m[3]) || !s.setOffset(m[4], m[5], m[6]) {
 			return s, false
 		}
 		text = strings.Replace(text, m[0], " ", 1)
@@ -105,6 +105,13 @@ func (p *StampParser) Parse(text string) (s Stamp, ok bool) {
 	}
 	return s, s.setDate(tokens, strings.Count(text, ".") >= 2)
 }
+
+func stampOf(t time.Time, hasClock bool) Stamp {
+	return Stamp{HasDate: true, HasClock: hasClock, Clock: clockOf(t), date: t.UTC().Format("2006 1 2"), order: YearFirst}
+}
+
+// clockOf returns the time since midnight in UTC.
+func clockOf(t time.Time) time.Duration { return t.Sub(t.Truncate(24 * time.Hour)) }
 
 // numberStamp interprets a plain number by its size.
 func numberStamp(n float64) (Stamp, bool) {
@@ -123,81 +130,64 @@ func numberStamp(n float64) (Stamp, bool) {
 	default:
 		return Stamp{}, false
 	}
-	year, month, date := t.UTC().Date()
-	clock := t.Sub(t.Truncate(24 * time.Hour))
-	return Stamp{HasDate: true, HasClock: clock != 0 || n >= 1e8, Clock: clock, numbers: [3]int{year, int(month), date}, order: YearFirst}, true
+	return stampOf(t, clockOf(t) != 0 || n >= 1e8), true
 }
 
-// setClock takes the time of day from a match of StampParser.clock.
-func (s *Stamp) setClock(m []string) bool {
-	number := func(i int) float64 {
-		n, _ := strconv.ParseFloat(strings.Replace(m[i], ",", ".", 1), 64) // 0 for a part that is absent
-		return n
+// setClock parses the time of day. half is empty, or says whether it is before or after noon.
+func (s *Stamp) setClock(clock, half string) bool {
+	switch half {
+	case "a", "午前", "上午", "오전":
+		clock += "AM"
+	case "p", "午後", "下午", "오후":
+		clock += "PM"
+	default:
+		clock += half
 	}
-	hour, minute, second := number(2), number(3), number(4)
-	if half := m[1] + m[5] + m[6]; half != "" {
-		if hour > 12 {
-			return false
-		}
-		if hour = math.Mod(hour, 12); slices.Contains([]string{"p", "午後", "下午", "오후"}, half) {
-			hour += 12
-		}
-	}
-	s.HasClock, s.Clock = true, time.Duration(math.Round((hour*3600+minute*60+second)*1e9))
-	if s.offset = time.Duration(number(8)*60+number(9)) * time.Minute; m[7] == "-" {
+	t, ok := parseAny(clock, "15:04", "15:04:05", "3:04PM", "3:04:05PM")
+	s.HasClock, s.Clock = true, clockOf(t)
+	return ok
+}
+
+// setOffset parses the parts of a UTC offset, which may all be empty.
+func (s *Stamp) setOffset(sign, hours, minutes string) bool {
+	t, ok := parseAny(cmp.Or(hours, "0")+":"+cmp.Or(minutes, "00"), "15:04")
+	if s.offset = clockOf(t); sign == "-" {
 		s.offset = -s.offset
 	}
-	return s.Clock <= 24*time.Hour && minute < 60 && second < 61 && number(8) <= 14 && number(9) < 60
+	return ok && t.Hour() <= 14
 }
 
 // setDate takes the date from its numbers and words.
 func (s *Stamp) setDate(tokens []string, dotted bool) bool {
-	var numbers []int
-	month, era := 0, 0
+	var numbers []string
+	month := 0
 	for _, token := range tokens {
-		n, err := strconv.Atoi(token)
 		switch {
-		case err == nil:
-			numbers = append(numbers, n)
-		case len(numbers) == 0 && eraStart(token) > 0:
-			era, s.order = eraStart(token), YearFirst
+		case token[0] <= '9':
+			numbers = append(numbers, token)
 		case token == "年" || token == "년":
 			s.order = YearFirst
 		case isFiller(token):
-		case monthOf(token) > 0 && (month == 0 || tokens[0] == "mar"): // also Tuesday in Spanish and French
+		case month == 0 && monthOf(token) > 0:
 			month = monthOf(token)
 		default:
 			return false
 		}
 	}
-	return s.setNumbers(numbers, month, era, dotted)
-}
-
-func (s *Stamp) setNumbers(numbers []int, month, era int, dotted bool) bool {
-	if month > 0 && len(numbers) == 2 {
-		numbers, s.order = []int{numbers[0], month, numbers[1]}, DayFirst
-	} else if month > 0 || len(numbers) != 3 {
+	if month > 0 && len(numbers) > 0 {
+		numbers, s.order = slices.Insert(numbers, 1, strconv.Itoa(month)), DayFirst
+	}
+	if len(numbers) != 3 {
 		return false
 	}
-	if numbers[0] += era; numbers[0] > 999 {
+	if len(numbers[0]) == 4 {
 		s.order = YearFirst
 	}
 	if dotted && s.order == "" {
 		s.usual = DayFirst
 	}
-	s.HasDate, s.numbers = true, [3]int(numbers)
+	s.HasDate, s.date = true, strings.Join(numbers, " ")
 	return true
-}
-
-// eraStart returns the year before the first one of a Japanese era, or 0.
-func eraStart(word string) int {
-	switch word {
-	case "令和", "令", "r":
-		return 2018
-	case "平成", "平", "h":
-		return 1988
-	}
-	return 0
 }
 
 // monthNames are in English, German, French, Spanish, Italian, Portuguese and Dutch.
@@ -229,13 +219,9 @@ func monthOf(word string) (month int) {
 	return month
 }
 
-// isFiller reports whether a word in a date carries no information, as a weekday or
+// isFiller reports whether a word in a date carries no information, as an English weekday or
 // the "th" of "4th".
 func isFiller(word string) bool {
-	const fillers = " t at of st nd rd th er de del a à às las um uhr den kl klo 월 일" +
-		" mon tue tues wed thu thur thurs fri sat sun monday tuesday wednesday thursday friday saturday sunday" +
-		" mo di mi do fr sa so montag dienstag mittwoch donnerstag freitag samstag sonntag" +
-		" lun mer jeu ven sam dim lundi mardi mercredi jeudi vendredi samedi dimanche" +
-		" lunes martes miércoles jueves viernes sábado domingo "
-	return strings.Contains(fillers, " "+word+" ") || strings.Trim(word, "月火水木金土日曜") == ""
+	_, isWeekday := parseAny(word, "Mon", "Monday")
+	return isWeekday || strings.Contains(" t at st nd rd th de 月 日 월 일 ", " "+word+" ")
 }

@@ -9,19 +9,36 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"meridian/internal/text/textfile/pasted"
+	"golang.org/x/text/width"
+
+	"meridian/internal/text/escape"
 )
 
 // Cell is a cell of a table, without its quotes and the blanks around it.
 type Cell struct {
-	Text         string // with pasted typography replaced by ASCII
+	Text         string // with ASCII in place of full-width characters and special spaces
 	Raw          string // as written
 	Line, Column int    // from 1
 }
 
+func newCell(raw string, line, column int) Cell {
+	raw = strings.TrimSpace(raw)
+	return Cell{Text: fold(raw), Raw: raw, Line: line, Column: column}
+}
+
+// fold converts the characters that some locales use in numbers and dates to ASCII.
+func fold(text string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.Is(unicode.Zs, r) {
+			return ' '
+		}
+		return r
+	}, width.Fold.String(text))
+}
+
 // Problemf returns a problem at the cell.
 func (c Cell) Problemf(format string, args ...any) *Problem {
-	return &Problem{c.Line, c.Column, fmt.Sprintf(format, args...)}
+	return &Problem{c.Line, c.Column, escape.Text(fmt.Sprintf(format, args...))}
 }
 
 // Invalid returns a Problem saying that the cell does not hold the required kind of
@@ -29,7 +46,7 @@ func (c Cell) Problemf(format string, args ...any) *Problem {
 // known.
 func (c Cell) Invalid(required string) *Problem {
 	switch {
-	case !utf8.ValidString(c.Text):
+	case !utf8.ValidString(c.Raw):
 		return c.Problemf("not UTF-8; save the table as UTF-8, not in a code page such as Windows-1252 or Shift JIS")
 	case c.IsError():
 		return c.Problemf("%s; the cell must be %s", c.ErrorCause(), required)
@@ -70,6 +87,15 @@ func isError(text string) bool {
 // Row is a row of a table. It has at least one cell.
 type Row []Cell
 
+// String quotes the cells for a message.
+func (r Row) String() string {
+	cells := make([]string, len(r))
+	for i, c := range r {
+		cells[i] = escape.Quote(c.Raw)
+	}
+	return fmt.Sprintf("%.200s", strings.Join(cells, ", "))
+}
+
 // Trimmed returns the row without the empty cells at its end.
 func (r Row) Trimmed() Row {
 	for len(r) > 0 && r[len(r)-1].Text == "" {
@@ -96,7 +122,7 @@ func (c Cell) Name() string {
 // certain is true if the first one is the only one, or the only one without a
 // qualifier.
 func (r Row) Find(name string) (columns []int, certain bool) {
-	name = Cell{Text: pasted.Plain(name)}.Name()
+	name = Cell{Text: fold(name)}.Name()
 	var qualified []int
 	for i, c := range r {
 		rest, found := strings.CutPrefix(c.Name(), name)
@@ -135,6 +161,7 @@ type Number struct {
 // ParseNumber parses a finite number with a decimal point or comma. It may have
 // thousands separators if they cannot be mistaken: 1,234.5 or 1.234.567 or 1 234,5.
 func ParseNumber(text string) (n Number, ok bool) {
+	text = strings.ReplaceAll(text, "’", "'") // the Swiss thousands separator
 	whole, fraction := text, ""
 	if i := strings.LastIndexAny(text, ".,"); i >= 0 && strings.IndexByte(text, text[i]) == i {
 		whole, fraction, n.Mark = text[:i], "."+text[i+1:], text[i]

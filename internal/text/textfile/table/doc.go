@@ -1,7 +1,6 @@
-// Package table parses CSV-like files that were exported from a spreadsheet or written
-// by hand. It accepts commas, semicolons or tabs as separators, title rows above the
-// header, empty rows, spreadsheet error values, decimal commas and typographic
-// characters.
+// Package table parses CSV files that were exported from a spreadsheet or written by
+// hand. On top of encoding/csv, it accepts commas, semicolons or tabs as separators, title
+// rows above the header, empty rows, spreadsheet error values and decimal commas.
 //
 //	text ─► Open (finds the separator and the header) ─► Reader.Next ─► Row ─► Cell
 //

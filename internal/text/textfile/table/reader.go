@@ -1,21 +1,26 @@
 package table
 
 import (
+	"encoding/csv"
+	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
-	"meridian/internal/text/textfile/pasted"
+	"meridian/internal/text/escape"
 )
 
 const (
 	// separators are the characters that may separate cells.
-	separators = ",;\t，；"
+	separators = ",;\t"
 	// maxTitleRows is how many rows may precede the header.
 	maxTitleRows = 50
 	// maxColumns is the limit of Excel.
 	maxColumns = 16384
+	// maxRowBytes limits the memory that encoding/csv allocates for one row.
+	maxRowBytes = 1 << 20
 )
 
 // Options describe a kind of table.
@@ -34,31 +39,76 @@ type Reader struct {
 	Header    Row // nil if the table has none
 	Separator rune
 
-	comments     bool
-	rest         string
-	line, column int // position of rest, starting at 1
+	comments bool
+	text     string
+	starts   []int // offset of each line in text, followed by the length of text
+
+	records *csv.Reader
+	input   io.LimitedReader
+	skipped int // number of lines before input
 }
 
 // Open finds the separator and the header of a table. Without a header, the
 // separator is the one that splits the first row into the most cells.
 func Open(data []byte, o Options) *Reader {
-	text := strings.TrimPrefix(string(data), "\ufeff")
-	if !strings.Contains(text, "\n") {
-		text = strings.ReplaceAll(text, "\r", "\n")
-	}
-	var best Reader
+	text := strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(data)) // Excel's "CSV (Macintosh)" has CR
+	var best *Reader
 	most := -1
 	for _, separator := range separators {
-		start := Reader{Separator: separator, comments: o.Comments, rest: text, line: 1, column: 1}
-		if r := start; r.findHeader(o) {
-			return &r
+		r := newReader(text, separator, o.Comments)
+		if r.findHeader(o) {
+			return r
 		}
-		r := start
+		r.skipLines(0)
 		if first, _ := r.Next(); len(first) > most {
-			best, most = start, len(first)
+			best, most = r, len(first)
 		}
 	}
-	return &best
+	best.skipLines(0)
+	return best
+}
+
+func newReader(text string, separator rune, comments bool) *Reader {
+	if comments && strings.Contains(text, "#") {
+		text = withoutComments(text, string(separator))
+	}
+	r := &Reader{Separator: separator, comments: comments, text: text, starts: []int{0}}
+	end := 0
+	for line := range strings.Lines(text) {
+		end += len(line)
+		r.starts = append(r.starts, end)
+	}
+	r.skipLines(0)
+	return r
+}
+
+// withoutComments removes the comments, which unlike those of encoding/csv may follow a row.
+func withoutComments(text, separator string) string {
+	var out strings.Builder
+	quoted := false
+	for line := range strings.Lines(text) {
+		for cell := range strings.SplitAfterSeq(line, separator) {
+			comment := strings.IndexFunc(cell, func(c rune) bool {
+				quoted = quoted != (c == '"')
+				return c == '#' && !quoted
+			})
+			if comment >= 0 && !isError(strings.TrimSpace(strings.TrimSuffix(cell, separator))) {
+				out.WriteString(strings.TrimSpace(cell[:comment]) + "\n")
+				break
+			}
+			out.WriteString(cell)
+		}
+	}
+	return out.String()
+}
+
+// skipLines continues reading after the first n lines of the text.
+func (r *Reader) skipLines(n int) {
+	r.skipped = min(n, len(r.starts)-1)
+	r.input.R = strings.NewReader(r.text[r.starts[r.skipped]:])
+	r.records = csv.NewReader(&r.input)
+	r.records.Comma, r.records.FieldsPerRecord = r.Separator, -1
+	r.records.TrimLeadingSpace = r.Separator != '\t' // it would swallow empty cells
 }
 
 func (r *Reader) findHeader(o Options) bool {
@@ -81,11 +131,10 @@ func (r *Reader) findHeader(o Options) bool {
 // line, and repeated headers, which occur in concatenated tables. Errors have the type
 // *Problem. After an error, reading continues on the next line.
 func (r *Reader) Next() (Row, error) {
-	for r.rest != "" {
+	for {
 		row, err := r.row()
 		switch {
-		case err != nil:
-			r.skipLine()
+		case row == nil:
 			return nil, err
 		case len(row.Trimmed()) == 0, len(row) <= 2 && strings.HasPrefix(row[0].Text, "sep="):
 		case r.comments && len(row.Trimmed()) == 1 && row[0].IsError(): // a comment such as ####
@@ -93,107 +142,36 @@ func (r *Reader) Next() (Row, error) {
 			return row, nil
 		}
 	}
-	return nil, nil
 }
 
-func (r *Reader) row() (row Row, err error) {
-	for {
-		c, err := r.cell()
-		if err != nil {
-			return nil, err
-		}
-		if row = append(row, c); len(row) > maxColumns {
-			return nil, c.Problemf("more than %d columns", maxColumns)
-		}
-		if next, size := utf8.DecodeRuneInString(r.rest); next == r.Separator {
-			r.advance(size)
-			continue
-		}
-		r.skipLine()
-		return row, nil
+func (r *Reader) row() (Row, error) {
+	r.input.N = maxRowBytes
+	record, err := r.records.Read()
+	if syntax, ok := errors.AsType[*csv.ParseError](err); ok {
+		return nil, r.refuse(syntax.StartLine, `quotes must enclose a whole cell, and be written as "" inside it`)
 	}
-}
-
-// cell reads up to the next separator, comment or line end.
-func (r *Reader) cell() (Cell, error) {
-	r.advance(len(r.rest) - len(r.trimBlanks(r.rest)))
-	c := Cell{Line: r.line, Column: r.column}
-	raw, length := r.quoted()
-	switch {
-	case length > 0:
-	case strings.HasPrefix(r.rest, `"`):
-		return c, c.Problemf("the quoted cell has no closing quote; write a quote inside a cell as \"\"")
-	default:
-		if length = strings.IndexFunc(r.rest, func(c rune) bool { return c == r.Separator || c == '\n' }); length < 0 {
-			length = len(r.rest)
+	if r.input.N == 0 || len(record) > maxColumns {
+		line := 1
+		if len(record) > 0 {
+			line, _ = r.records.FieldPos(0)
 		}
-		raw = r.rest[:length]
-		if comment := strings.IndexByte(raw, '#'); r.comments && comment >= 0 && !isError(strings.TrimSpace(raw)) {
-			raw, length = raw[:comment], comment
-		}
+		return nil, r.refuse(line, fmt.Sprintf("a row may have at most %d columns and %d bytes", maxColumns, maxRowBytes))
 	}
-	r.advance(length)
-	c.Raw, c.Text = strings.TrimSpace(raw), strings.TrimSpace(pasted.Plain(raw))
-	return c, nil
-}
-
-// quoted returns the content of a cell in straight or curly quotes, and its length in
-// the input. The length is 0 if no such cell follows.
-func (r *Reader) quoted() (content string, length int) {
-	opening, start := utf8.DecodeRuneInString(r.rest)
-	closing := `"`
-	switch opening {
-	case '"':
-	case '“', '”', '„':
-		closing = "“”\n" // only straight quotes can span lines
-	default:
-		return "", 0
+	var row Row
+	for i, raw := range record {
+		line, offset := r.records.FieldPos(i)
+		before := r.text[r.starts[r.skipped+line-1]:][:offset-1]
+		row = append(row, newCell(raw, r.skipped+line, 1+utf8.RuneCountInString(before)))
 	}
-	for from := start; ; {
-		i := strings.IndexAny(r.rest[from:], closing)
-		if i < 0 || r.rest[from+i] == '\n' {
-			return "", 0
-		}
-		end := from + i
-		if strings.HasPrefix(r.rest[end:], `""`) {
-			from = end + 2
-			continue
-		}
-		_, size := utf8.DecodeRuneInString(r.rest[end:])
-		after := r.trimBlanks(r.rest[end+size:])
-		if r.endsCell(after) {
-			return strings.ReplaceAll(r.rest[start:end], `""`, `"`), len(r.rest) - len(after)
-		}
-		// A stray quote is tolerated, as in a query with labels, but then the cell must
-		// end on its line: it could swallow whole rows otherwise.
-		if opening != '"' || strings.Contains(r.rest[start:end], "\n") {
-			return "", 0
-		}
-		from, closing = end+size, "\"\n"
-	}
+	return row, nil
 }
 
-func (r *Reader) endsCell(text string) bool {
-	next, _ := utf8.DecodeRuneInString(text)
-	return text == "" || next == r.Separator || next == '\n' || r.comments && next == '#'
-}
-
-func (r *Reader) trimBlanks(text string) string {
-	return strings.TrimLeftFunc(text, func(c rune) bool { return c != r.Separator && strings.ContainsRune(" \t\r\u00a0\u3000\u200b", c) })
-}
-
-func (r *Reader) skipLine() {
-	line, _, _ := strings.Cut(r.rest, "\n")
-	r.advance(min(len(line)+1, len(r.rest)))
-}
-
-func (r *Reader) advance(bytes int) {
-	for _, c := range r.rest[:bytes] {
-		if r.column++; c == '\n' {
-			r.line, r.column = r.line+1, 1
-		}
-	}
-	r.rest = r.rest[bytes:]
+// refuse returns a problem that quotes a line of the input, and continues after that line.
+func (r *Reader) refuse(line int, message string) error {
+	line += r.skipped
+	text := strings.TrimSuffix(r.text[r.starts[line-1]:r.starts[line]], "\n")
+	r.skipLines(line)
+	return &Problem{line, 1, escape.Text(fmt.Sprintf("%.200q: %s", text, message))}
 }
 
 // Problem is an error or a warning about a place in a table.
