@@ -1,11 +1,12 @@
 package configs_test
 
 import (
-	"regexp"
+	"errors"
 	"strings"
 	"testing"
 
 	"meridian/configs"
+	"meridian/configs/yamldoc"
 )
 
 // TestSpellings: values that Azure takes in any case, and whole numbers with a
@@ -31,12 +32,12 @@ func TestSpellings(t *testing.T) {
 	}
 }
 
-// TestOddSpaces: what looks like a space and is none is named.
+// TestOddSpaces checks that a syntax error shows tabs and special spaces as escapes.
 func TestOddSpaces(t *testing.T) {
 	for text, want := range map[string]string{
-		"name: contoso\nnameServers:\n\t- {name: ns1.example.com}\n": "f:3:1: a tab precedes a key or value; use plain spaces",
-		"name: contoso\n\u00a0zone: gtm.example.com\n":               "no-break space (U+00A0)",
-		"name:\u00a0contoso\nzone: gtm.example.com\n":                "f:1:6: a no-break space (U+00A0) precedes a key or value",
+		"name: contoso\nnameServers:\n\t- {name: ns1.example.com}\n": `line 3 has "\t- {name`,
+		"name: contoso\n\u00a0zone: gtm.example.com\n":               `unknown key "\u00a0zone"`,
+		"name:\u00a0contoso\nzone: gtm.example.com\n":                `line 1 has "name:\u00a0contoso"`,
 		"name: contoso\nzone: @home\n":                               `f:2:7: a YAML value cannot start with "@"; put the value in quotes`,
 	} {
 		b, err := configs.NewBundle("f", []byte(text), nil)
@@ -49,9 +50,8 @@ func TestOddSpaces(t *testing.T) {
 	}
 }
 
-// TestPastedText checks that a character from a word processor is named, whether it
-// causes an error or leaves a valid document with another meaning.
-func TestPastedText(t *testing.T) {
+// TestProblemsShowEscapes checks that a printed problem shows the character that caused it.
+func TestProblemsShowEscapes(t *testing.T) {
 	const clean = `name: contoso
 zone: gtm.example.com # the “test” zone
 nameServers:
@@ -65,20 +65,20 @@ records: |
   mail TXT "v=spf1 -all" ; the “strict” policy
 `
 	for _, c := range [][3]string{
-		{"name: contoso", "name: “contoso”", "f:1:7: .*a curly quote"},
-		{"zone: ", "zone：", "f:2:5: .*a full-width character"},
-		{"  - name: ns1", "  \u2013 name: ns1", "f:4:.*a typographic dash"},
-		{"  - name: shop", "  • name: shop", "f:6:3: .*a bullet"},
-		{"ttl: 30\n", "ttl: 30\v", "f:7:12: .*control characters"},
-		{"ttl: 30", "ttl: ３０", "f:7:.*a full-width character"},
-		{"ttl: 30", "ttl\u200b: 30", "f:7:.*an invisible character"},
-		{"HTTP, port", "HTTP，port", "f:8:.*a full-width character"},
-		{"health-check", "health\u2011check", "f:8:.*a typographic dash"},
-		{"192.0.2.1", "192.0.2.1\u00a0", "f:9:.*a no-break space"},
-		{`"v=spf1 -all"`, "“v=spf1 -all”", "f:11:12: warning: .*a curly quote"},
-		{"ttl: 30", "ttl:", "f:7:.*or remove the key"},
-		{"name: shop", "name:", "(?m)f:6:.*has no value; set it to a string$"},
-		{"", "", ""},
+		{"name: contoso", "name: “contoso”", `name: \u201ccontoso\u201d`},
+		{"zone: ", "zone：", `line 2 has "zone\uff1agtm`},
+		{"  - name: ns1", "  \u2013 name: ns1", `\u2013 name`},
+		{"  - name: shop", "  • name: shop", `\u2022 name`},
+		{"ttl: 30\n", "ttl: 30\v", `line 7 has "    ttl: 30\v`},
+		{"ttl: 30", "ttl: ３０", `ttl: \uff13\uff10`},
+		{"ttl: 30", "ttl\u200b: 30", `unknown key "ttl\u200b"`},
+		{"HTTP, port", "HTTP，port", `HTTP\uff0cport`},
+		{"192.0.2.1", "web\u20111.example.net", `web\u20111`},
+		{"192.0.2.1", "192.0.2.1\u00a0", `"192.0.2.1\u00a0"`},
+		{`"v=spf1 -all"`, "“v=spf1 -all”", `f:11:3: warning: records: "\u201cv=spf1" has a special character`},
+		{"mail TXT", "mail\u00a0 TXT", `warning: records: "mail\u00a0" has a special character`},
+		{"ttl: 30", "ttl:", "or remove the key"},
+		{"name: shop", "name:", "has no value; set it to a string\n"},
 	} {
 		b, err := configs.NewBundle("f", []byte(strings.Replace(clean, c[0], c[1], 1)), nil)
 		var s *configs.Service
@@ -88,8 +88,10 @@ records: |
 		if err == nil {
 			err = s.Warnings
 		}
-		if got := err.Error(); !regexp.MustCompile(c[2]).MatchString(got) || c[2] == "" && strings.Contains(got, "pasted") {
-			t.Errorf("%q: got %v; want %q in it", c[1], got, c[2])
+		problems, _ := errors.AsType[yamldoc.Problems](err)
+		var got strings.Builder
+		if err := problems.Print(&got); err != nil || !strings.Contains(got.String(), c[2]) {
+			t.Errorf("%q: got %s, %v; want %s in it", c[1], &got, err, c[2])
 		}
 	}
 }

@@ -95,7 +95,7 @@ func TestRoute53Files(t *testing.T) {
 	array := "[\n" + route53SOA + ",\n" + route53Record("a", "A", "192.0.2.1", "") + "\n]"
 	whole := `{"IsTruncated":false,"NextToken":null,"ResourceRecordSets":` + array + "}"
 	want, windows := importRoute53(whole), strings.ReplaceAll(whole, "\n", "\r\n")
-	for _, text := range []string{array, windows, "\ufeff" + windows, "\xff\xfe" + strings.Join(strings.Split(windows, ""), "\x00") + "\x00"} {
+	for _, text := range []string{array, windows} {
 		if got := importRoute53("[]", text); !got.Complete() || !cmp.Equal(got.Document, want.Document) {
 			t.Errorf("%q: got %s %v, want %s", text, got.Document, got.Refused, want.Document)
 		}

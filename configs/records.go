@@ -5,10 +5,10 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode"
 
 	"meridian/dnsserver/dnsconfig"
 	"meridian/internal/network/dnswire"
-	"meridian/internal/text/textfile/pasted"
 	"meridian/routing"
 )
 
@@ -47,7 +47,7 @@ func (c *zoneCompiler) records() {
 	for _, w := range dnswire.MissingDots(records, generated, c.bundle.Zones()) {
 		c.r.RecordProblem(w.Line, 0, true, w.Problem)
 	}
-	c.warnPastedRecords()
+	c.warnSpecialCharacters()
 	c.warnRoutedRecords()
 	c.out.Zones[0].Records = slices.Grow(c.out.Zones[0].Records, len(records))
 	for i := range records {
@@ -221,19 +221,15 @@ func (s *wildcardChecker) checkAncestors(from dnswire.Name, report func(problem 
 	}
 }
 
-// warnPastedRecords warns about suspicious characters in the zone records.
-func (c *zoneCompiler) warnPastedRecords() {
-	if pasted.IsASCII(c.doc.Records) {
+// warnSpecialCharacters reports the entries that fail CheckCharacters. They are not errors,
+// because stored plans may contain them.
+func (c *zoneCompiler) warnSpecialCharacters() {
+	if !strings.ContainsFunc(c.doc.Records, func(r rune) bool { return r > unicode.MaxASCII }) {
 		return
 	}
-	for i, line := range strings.Split(c.doc.Records, "\n") {
-		quoted := false
-		comment := strings.IndexFunc(line, func(r rune) bool {
-			quoted = quoted != (r == '"')
-			return r == ';' && !quoted
-		})
-		if char, found := pasted.Suspect(line); found && (comment < 0 || char.Offset < comment) {
-			c.r.RecordProblem(i+1, char.Offset+1, true, "contains "+char.String())
+	for e := range dnswire.Entries(c.doc.Records) {
+		if err := e.CheckCharacters(); err != nil {
+			c.r.RecordProblem(e.Line, 0, true, err.Error())
 		}
 	}
 }

@@ -61,7 +61,7 @@ func Check(path string) (CheckReport, error) {
 
 // isNodeFile recognizes a node file by the top-level keys that only it has.
 func isNodeFile(data []byte) bool {
-	for line := range bytes.Lines(data) {
+	for line := range bytes.FieldsFuncSeq(data, func(r rune) bool { return r == '\n' || r == '\r' }) {
 		if bytes.HasPrefix(bytes.TrimLeft(line, " \t{"), []byte(`"node":`)) {
 			return true
 		}

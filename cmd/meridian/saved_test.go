@@ -37,7 +37,6 @@ func savings() map[string]func(string) string {
 		"UTF-16LE":            wide(binary.LittleEndian),
 		"UTF-16BE":            wide(binary.BigEndian),
 		"CRLF":                with("\n", "\r\n"),
-		"CR":                  with("\n", "\r"),
 		"CRLF and a mark":     func(text string) string { return "\ufeff" + strings.ReplaceAll(text, "\n", "\r\n") },
 		"no last line end":    func(text string) string { return strings.TrimSuffix(text, "\n") },
 		"blanks behind lines": with("\n", "  \n"),
@@ -189,5 +188,12 @@ func TestSavedFiles(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestCheckRecognizesNodeFileWithCR(t *testing.T) {
+	file := write(t, t.TempDir(), "node.yaml", "# a comment\rnode: {name: n1, location: here, nam: x}\r")
+	if _, err := lineFor("check", "FILE")(file); err == nil || !strings.Contains(err.Error(), "node.nam: unknown key") {
+		t.Errorf("got %v; want the unknown key of a node file", err)
 	}
 }

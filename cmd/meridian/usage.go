@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"meridian/configs"
-	"meridian/internal/text/textfile/pasted"
+	"meridian/internal/text/escape"
 )
 
 // validateArgs makes cmd and its subcommands report precisely what is wrong with their
@@ -39,23 +39,16 @@ func validateArgs(cmd *cobra.Command) {
 			}
 		}
 		if err != nil {
-			return fmt.Errorf("%w%s\nusage: %s", err, pastedHint(strings.Join(args, " ")), cmd.UseLine())
+			if line := strings.Join(args, " "); escape.Needed(line) {
+				err = fmt.Errorf("%w; the arguments are %s", err, escape.Quote(line))
+			}
+			return fmt.Errorf("%w\nusage: %s", err, cmd.UseLine())
 		}
 		return nil
 	}
 	for _, c := range cmd.Commands() {
 		validateArgs(c)
 	}
-}
-
-// pastedHint returns a hint for a usage error if the arguments contain a typographic
-// character, such as the dash that a word processor substitutes for two hyphens.
-func pastedHint(args string) string {
-	c, found := pasted.Suspect(args)
-	if !found {
-		return ""
-	}
-	return fmt.Sprintf("; the command line contains %q (%U), perhaps from pasted text; retype its dashes, quotes and spaces", c.Rune, c.Rune)
 }
 
 // missingFlag returns an error if a required flag is missing.
@@ -149,8 +142,8 @@ func flagError(cmd *cobra.Command, err error) error {
 	if !errors.As(err, &unknown) {
 		return err
 	}
-	if hint := pastedHint(unknown.GetSpecifiedShortnames()); hint != "" { // pflag would print only the first byte of the character
-		return fmt.Errorf("unknown flag: -%s%s", unknown.GetSpecifiedShortnames(), hint)
+	if names := unknown.GetSpecifiedShortnames(); escape.Needed(names) { // pflag would print only the first byte
+		return fmt.Errorf("unknown flag: %s", escape.Quote("-"+names))
 	}
 	if strings.Contains(cmd.Use, "KEY=VALUE") && unknown.GetSpecifiedShortnames() == "" {
 		err = fmt.Errorf("%w; keys of the service document are written without dashes, as in %s=VALUE", err, unknown.GetSpecifiedName())

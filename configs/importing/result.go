@@ -1,10 +1,13 @@
 package importing
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
+	"meridian/internal/text/escape"
 	"meridian/internal/text/shorten"
 )
 
@@ -42,7 +45,7 @@ func (n Note) String() string {
 	if n.Path == "" {
 		return fmt.Sprintf("%s: %s", n.File, n.Message)
 	}
-	return fmt.Sprintf("%s: %s: %s", n.File, n.Path, n.Message)
+	return fmt.Sprintf("%s: %s: %s", n.File, escape.Text(n.Path), n.Message)
 }
 
 // Result is the result of an import.
@@ -128,4 +131,15 @@ func Printable(text string) string {
 		return r
 	}, text)
 	return shorten.WithEllipsis(text, most)
+}
+
+// Locate returns the line of a syntax error at an offset of a JSON text, and an addition to its
+// message that quotes the line as escape.Excerpt does.
+func Locate(data []byte, offset int) (line int, excerpt string) {
+	before := data[:min(max(offset, 0), len(data))]
+	start := bytes.LastIndexByte(before, '\n') + 1
+	text, _, _ := strings.Cut(string(data[start:]), "\n")
+	text = strings.NewReplacer("\t", " ", "\r", "").Replace(text) // both are white space in JSON
+	line = 1 + bytes.Count(before, []byte("\n"))
+	return line, escape.Excerpt(text, line, 1+utf8.RuneCount(before[start:]))
 }

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"meridian/internal/text/escape"
 )
 
 // decoder fills a document struct from a YAML tree and reports every value that
@@ -173,7 +175,6 @@ func (d *decoder) freeMapping(n *Value, v reflect.Value, rule *Rule, p *Path) {
 	v.Set(reflect.MakeMap(v.Type()))
 	for i, k := range n.keys {
 		item := reflect.New(v.Type().Elem()).Elem()
-		d.r.warnPasted(k.name, p.Key(k.name))
 		d.value(n.Items[i], item, rule, p.Key(k.name))
 		v.SetMapIndex(reflect.ValueOf(k.name), item)
 	}
@@ -246,7 +247,6 @@ func (d *decoder) text(n *Value, v reflect.Value, rule *Rule, p *Path) {
 		d.enum(text, v, rule, p)
 	default:
 		v.SetString(text)
-		d.r.warnPasted(n.Text, p)
 	}
 }
 
@@ -280,15 +280,15 @@ func (d *decoder) unknownKey(k key, s *Spec, p *Path) {
 		d.r.failAt(k.pos, p.Key(k.name), "this key is not supported in this version; supported keys are %s", strings.Join(s.names(), ", "))
 		return
 	}
-	if space := oddSpace(k.name); space != "" {
-		d.r.failAt(k.pos, p.Key(k.name), "the key contains %s; remove it, and indent with plain spaces", space)
-		return
+	unknown := "unknown key"
+	if escape.Needed(k.name) {
+		unknown += " " + escape.Quote(k.name)
 	}
 	if similar := Closest(k.name, s.names()); similar != "" {
-		d.r.failAt(k.pos, p.Key(k.name), "unknown key; did you mean %q?", similar)
+		d.r.failAt(k.pos, p.Key(k.name), "%s; did you mean %q?", unknown, similar)
 		return
 	}
-	d.r.failAt(k.pos, p.Key(k.name), "unknown key; supported keys are %s", strings.Join(s.names(), ", "))
+	d.r.failAt(k.pos, p.Key(k.name), "%s; supported keys are %s", unknown, strings.Join(s.names(), ", "))
 }
 
 // expand replaces ${NAME} and ${NAME:-default} with values from env. As in a shell, the

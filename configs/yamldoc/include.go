@@ -46,7 +46,7 @@ func (r *Report) MergeFile(src *Source) (values int) {
 // hasNoValues reports whether a YAML text has only blank lines, comments and document markers.
 func hasNoValues(data []byte) (empty, commented bool) {
 	isLineBreak := func(r rune) bool { return strings.ContainsRune("\r\n\u0085\u2028\u2029", r) }
-	for line := range strings.FieldsFuncSeq(strings.TrimPrefix(string(data), "\ufeff"), isLineBreak) {
+	for line := range strings.FieldsFuncSeq(string(data), isLineBreak) {
 		text, _, hasComment := strings.Cut(line, "#")
 		if text = strings.TrimSpace(text); text != "" && text != "---" {
 			return false, false

@@ -13,6 +13,7 @@ import (
 	"go.yaml.in/yaml/v4/plugin/loaderlimits"
 
 	"meridian/internal/panics"
+	"meridian/internal/text/escape"
 	"meridian/internal/text/textfile"
 )
 
@@ -136,39 +137,32 @@ func syntaxProblem(e *yaml.LoadError, r *Report) {
 	if strings.Contains(e.Message, "control characters") { // the parser gives no position
 		at = cmp.Or(r.Src.firstControl(), at)
 	}
-	for _, line := range []int{at.Line, at.Line - 1} { // an unterminated value is detected one line later
-		if space, column := findOddSpace(r.Src.Line(line)); space != "" {
-			r.Add(Pos{Line: line, Column: column}, "", false, space+" precedes a key or value; use plain spaces instead")
-			return
-		}
-	}
-	if text := []rune(r.Src.Line(at.Line)); strings.Contains(e.Message, "cannot start any token") && at.Column <= len(text) {
-		r.Add(at, "", false, fmt.Sprintf("a YAML value cannot start with %q; put the value in quotes", string(text[at.Column-1])))
+	before, after := escape.Around(r.Src.Line(at.Line), at.Column)
+	if strings.Contains(e.Message, "cannot start any token") && after != "" && !escape.Needed(before+after) {
+		r.Add(at, "", false, fmt.Sprintf("a YAML value cannot start with %q; put the value in quotes", after[:1]))
 		return
 	}
 	message := "invalid YAML: " + strings.TrimPrefix(e.Message, "yaml: ")
 	if e.ContextMsg != "" {
 		message += ", " + e.ContextMsg
 	}
-	if where, c, found := r.Src.pastedCause(at, e.ContextMark.Line); found {
-		at, message = where, message+"; the line contains "+c.String()
+	// The parser notices some errors only at the next key, so the cause may be on an earlier line.
+	earlier := r.Src.previousLine(at.Line)
+	if strings.HasPrefix(e.ContextMsg, "while scanning") && e.ContextMark.Line < at.Line {
+		earlier = e.ContextMark.Line
 	}
+	message += escape.Excerpt(r.Src.Line(earlier), earlier, 1) + escape.Excerpt(r.Src.Line(at.Line), at.Line, at.Column)
 	r.Add(at, "", false, message)
 }
 
-// findOddSpace finds a tab or special space in the indentation of a line or after a
-// colon. It returns the character's description and column, or "" if there is none.
-func findOddSpace(line string) (space string, column int) {
-	indented, before := true, ' '
-	for i, c := range []rune(line) {
-		space := oddSpace(string(c))
-		if space != "" && (indented || before == ':' && c != '\t') {
-			return space, i + 1
+// previousLine returns the last line before line n that is not blank or a comment, or 0.
+func (s *Source) previousLine(n int) int {
+	for n--; n > 0; n-- {
+		if text := strings.TrimLeft(s.Line(n), " "); text != "" && text[0] != '#' {
+			break
 		}
-		indented = indented && (c == ' ' || c == '-')
-		before = c
 	}
-	return "", 0
+	return n
 }
 
 // treeBuilder converts YAML nodes to a tree. It expands aliases up to a limit and
@@ -289,24 +283,6 @@ func (p *treeBuilder) scalar(v *Value, n *yaml.Node, at *Path) {
 		p.r.failAt(v.Pos, at, "YAML tags such as %s are not supported", strings.TrimSpace(v.Tag))
 		v.Tag = "!!str"
 	}
-}
-
-// oddSpace describes the first character in text that looks like a space, or is
-// invisible, but is not a plain space. It returns "" if there is none.
-func oddSpace(text string) string {
-	for _, r := range text {
-		switch r {
-		case '\t':
-			return "a tab"
-		case '\u00a0', '\u202f':
-			return fmt.Sprintf("a no-break space (U+%04X)", r)
-		case '\u200b', '\ufeff', '\u2060':
-			return fmt.Sprintf("an invisible character (U+%04X)", r)
-		case '\u2002', '\u2003', '\u2009', '\u3000':
-			return fmt.Sprintf("a wide space (U+%04X)", r)
-		}
-	}
-	return ""
 }
 
 // ReadFile returns the text of a node file or service document.

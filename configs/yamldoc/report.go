@@ -14,6 +14,7 @@ import (
 
 	"meridian/gateway/policy"
 	"meridian/internal/text/duration"
+	"meridian/internal/text/escape"
 )
 
 // MaxProblems and MaxWarnings limit the errors and warnings reported for one document.
@@ -57,26 +58,13 @@ func (ps Problems) Print(w io.Writer) error {
 	return err
 }
 
-// Widths of the excerpt above a caret, in characters.
-const (
-	caretBefore = 60
-	caretAfter  = 40
-)
-
-// caret returns two lines: an excerpt of line around column, and the caret.
+// caret returns two lines: an excerpt of line around column, with escapes, and the caret.
 func caret(line string, column int) string {
-	runes := []rune(line)
-	at := min(max(column-1, 0), len(runes))
-	if len(runes) == 0 {
+	if line == "" {
 		return ""
 	}
-	from, to := max(at-caretBefore, 0), min(at+caretAfter, len(runes))
-	for i, r := range runes {
-		if unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r) {
-			runes[i] = ' '
-		}
-	}
-	return fmt.Sprintf("    %s\n    %s^\n", string(runes[from:to]), strings.Repeat(" ", Columns(string(runes[from:at]))))
+	before, after := escape.Around(line, column)
+	return fmt.Sprintf("    %s\n    %s^\n", escape.Text(before+after), strings.Repeat(" ", Columns(escape.Text(before))))
 }
 
 // Report collects the problems of one document.
@@ -219,9 +207,7 @@ func (r *Report) DurationOr(d Duration, usual, least, most time.Duration, p *Pat
 // Add reports a problem without looking for others at the same path.
 func (r *Report) Add(at Pos, name string, warning bool, message string) {
 	p := r.ProblemAt(at, name, message)
-	if p.Warning = warning; !warning {
-		p.Message += pastedHint(message, p.Source, at.Column)
-	}
+	p.Warning = warning
 	r.AddProblem(p)
 }
 

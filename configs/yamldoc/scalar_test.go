@@ -86,7 +86,7 @@ func TestCaret(t *testing.T) {
 	}{
 		{"abc", 2, "    abc\n     ^\n"},
 		{"abc", 9, "    abc\n       ^\n"},
-		{"\tä\x1bc", 3, "     ä c\n      ^\n"},
+		{"\tä\x1bc", 3, "    \\tä\\x1bc\n       ^\n"},
 		{"", 1, ""},
 	} {
 		if got := caret(c.line, c.column); got != c.want {

@@ -7,6 +7,7 @@ import (
 	"sort"
 	"strconv"
 	"strings"
+	"unicode"
 	"unicode/utf8"
 )
 
@@ -211,6 +212,20 @@ func (s *Source) Line(n int) string {
 	}
 	line := bytes.TrimSuffix(s.lines[n-1], []byte("\r"))
 	return string(line[:min(len(line), maxSourceLine)])
+}
+
+// firstControl returns the position of the first control character that YAML does not
+// allow, such as the manual line break of a word processor. It is zero if there is none.
+func (s *Source) firstControl() Pos {
+	text := string(s.Data)
+	i := strings.IndexFunc(text, func(r rune) bool {
+		return unicode.IsControl(r) && !strings.ContainsRune("\t\n\r\u0085", r)
+	})
+	if i < 0 {
+		return Pos{}
+	}
+	start := strings.LastIndexByte(text[:i], '\n') + 1
+	return Pos{Line: strings.Count(text[:i], "\n") + 1, Column: utf8.RuneCountInString(text[start:i]) + 1}
 }
 
 // firstInvalidUTF8 returns the position of the first byte that is not valid UTF-8.

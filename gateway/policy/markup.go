@@ -94,9 +94,6 @@ func readMarkup(src *source, r *report, limit int) (root *element, m *markup) {
 	m.closeTo(0, len(src.text))
 	src.comments = m.comments
 	m.named(root)
-	if !r.fatal {
-		m.warnPasted(root)
-	}
 	return root, m
 }
 

@@ -97,10 +97,10 @@ func (r *report) add(src *source, at int, p Problem) {
 		r.left++
 		return
 	}
-	if !p.Warning {
-		p.Message += src.pastedHint(at)
-	}
 	where := src.position(at)
+	if !p.Warning {
+		p.Message += src.excerpt(where)
+	}
 	p.File, p.Line, p.Column = src.name, where.Line, where.Column
 	r.problems = append(r.problems, p)
 }

@@ -6,6 +6,8 @@ import (
 	"sort"
 	"strings"
 	"unicode/utf8"
+
+	"meridian/internal/text/escape"
 )
 
 // source is a document with its named values filled in. Each offset of text can
@@ -45,11 +47,12 @@ type mention struct {
 // newSource fills in the named values. It returns false if the result is longer
 // than MaxText.
 func newSource(d Document, o *Options) (*source, bool) {
-	s := &source{name: d.Name, written: d.Text, lines: []int{0}}
+	written := bytes.TrimPrefix(d.Text, []byte("\ufeff")) // XML allows the mark, also in a policy that is not a file
+	s := &source{name: d.Name, written: written, lines: []int{0}}
 	if len(d.Text) > MaxText {
 		return s, false
 	}
-	for i, c := range d.Text {
+	for i, c := range written {
 		if c == '\n' {
 			s.lines = append(s.lines, i+1)
 		}
@@ -61,10 +64,6 @@ func newSource(d Document, o *Options) (*source, bool) {
 func (s *source) fill(o *Options) bool {
 	var out strings.Builder
 	rest := 0
-	if bytes.HasPrefix(s.written, []byte("\ufeff")) {
-		rest = len("\ufeff")
-		s.cuts = append(s.cuts, cut{from: rest})
-	}
 	for {
 		start, end, name := nextNamed(s.written, rest)
 		if start < 0 {
@@ -153,6 +152,14 @@ func (s *source) position(offset int) position {
 	return position{Line: 1 + p.line, Column: 1 + p.column}
 }
 
+// excerpt quotes the line at a position for an error message. Named values, which may be secret,
+// are not filled in.
+func (s *source) excerpt(at position) string {
+	line, _, _ := strings.Cut(string(s.written[s.lines[at.Line-1]:]), "\n")
+	line = strings.TrimSuffix(line, "\r")
+	return escape.Excerpt(strings.ReplaceAll(line, "\t", " "), at.Line, at.Column) // a tab is white space in XML
+}
+
 // contributorAt returns the file or the named value that text[offset] comes from.
 func (s *source) contributorAt(offset int) contributor {
 	i := sort.Search(len(s.cuts), func(i int) bool { return s.cuts[i].at > offset })
@@ -162,8 +169,7 @@ func (s *source) contributorAt(offset int) contributor {
 	return contributor{file: s.name}
 }
 
-// place returns the position of an offset in written; a byte order mark does
-// not count.
+// place returns the position of an offset in written.
 func (s *source) place(from int) place {
 	for from > 0 && from < len(s.written) && !utf8.RuneStart(s.written[from]) {
 		from--
@@ -175,8 +181,6 @@ func (s *source) place(from int) place {
 	start, column := s.lines[line], 0
 	if line == s.last.line && s.last.from <= from {
 		start, column = s.last.from, s.last.column
-	} else if line == 0 && bytes.HasPrefix(s.written, []byte("\ufeff")) {
-		start = min(len("\ufeff"), from)
 	}
 	s.last = place{from: from, line: line, column: column + utf8.RuneCount(s.written[start:from])}
 	return s.last

@@ -110,7 +110,7 @@ func Import(sources []importing.Source, o Options) *importing.Result {
 			im.refuse(n, "%v; expected an Azure Resource Manager document (convert Bicep files with az bicep build)", err)
 			continue
 		}
-		im.checkText(n, s.Data)
+		im.noteDuplicates(n, s.Data)
 		if isParameters(n) {
 			im.parametersOf(n)
 		}

@@ -2,15 +2,14 @@ package azure
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"strings"
-	"unicode/utf8"
 
 	"meridian/configs/importing"
+	"meridian/internal/text/textfile"
 )
 
 // Limits for an input file.
@@ -45,11 +44,8 @@ func parse(data []byte) (any, error) {
 		return nil, fmt.Errorf("the document has %d bytes; the limit is %d", len(data), maxSource)
 	}
 	data = bytes.TrimPrefix(data, []byte("\ufeff")) // of a definition inside
-	number := 0
-	for line := range bytes.Lines(data) {
-		if number++; !utf8.Valid(line) {
-			return nil, fmt.Errorf("line %d is not valid UTF-8; save the file as UTF-8, not in a code page such as Windows-1252", number)
-		}
+	if err := textfile.CheckUTF8(data); err != nil {
+		return nil, err
 	}
 	plain, depth := plainJSON(data)
 	if depth > maxDepth {
@@ -59,10 +55,11 @@ func parse(data []byte) (any, error) {
 	decoder.UseNumber()
 	var out any
 	if err := decoder.Decode(&out); err != nil {
-		return nil, cmp.Or(pastedCause(data, plain, err), notJSON(plain, err))
+		return nil, notJSON(plain, err)
 	}
-	if _, err := decoder.Token(); !errors.Is(err, io.EOF) {
-		return nil, cmp.Or(pastedCause(data, plain, err), errors.New("invalid JSON: unexpected data after the top-level value"))
+	if rest := bytes.TrimLeft(plain[decoder.InputOffset():], " \t\r\n"); len(rest) > 0 {
+		_, near := importing.Locate(plain, len(plain)-len(rest))
+		return nil, fmt.Errorf("invalid JSON: unexpected data after the top-level value%s", near)
 	}
 	return out, nil
 }
@@ -78,9 +75,8 @@ func notJSON(data []byte, err error) error {
 	case !errors.As(err, &syntax):
 		return fmt.Errorf("invalid JSON: %w", err)
 	}
-	before := data[:min(int(syntax.Offset), len(data))]
-	line := bytes.Count(before, []byte("\n")) + 1
-	return fmt.Errorf("invalid JSON on line %d: %w", line, err)
+	line, near := importing.Locate(data, int(syntax.Offset)-1)
+	return fmt.Errorf("invalid JSON on line %d: %w%s", line, err, near)
 }
 
 // plainJSON replaces comments by blanks and escapes line ends and tabs inside

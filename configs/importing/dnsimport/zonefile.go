@@ -20,7 +20,7 @@ import (
 // An invalid record makes its group unsupported. An error that cannot be attributed to a group,
 // such as a missing parenthesis, refuses the whole file, because it is unknown what would be lost.
 func ZoneFile(file importing.Source, include func(name string) ([]byte, error), o Options) *importing.Result {
-	text := string(file.Data)
+	text := withLineFeeds(file.Data)
 	zone, guessed, err := zoneName(file.Name, text, o.Zone)
 	if err != nil {
 		return &importing.Result{Refused: []importing.Note{{File: file.Name, Message: err.Error()}}}

@@ -230,3 +230,29 @@ func FuzzZoneFile(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text string) { importZoneText(t, text) })
 }
+
+// TestZoneFileCharacters checks that no special character silently becomes part of a record.
+func TestZoneFileCharacters(t *testing.T) {
+	for line, want := range map[string]string{
+		"shop\u00a0IN\u00a0A\u00a0192.0.2.80": `line 3: "shop\u00a0IN\u00a0A\u00a0192.0.2.80"`,
+		"shop\u00a0IN A 192.0.2.80":           `shop\u00a0IN`,
+		"\ufeffshop A 192.0.2.80":             `\ufeffshop`,
+		"www CNAME shop\u20111":               `shop\u20111`,
+		"@ TXT “v=spf1 -all”":                 `\u201cv=spf1`,
+		"@ TXT \"a\"\u00a0":                   `\u00a0`,
+		"$ORIGIN example.com.\u200b":          `example.com.\u200b`,
+		"@ TXT \"St\xe4lle\"":                 "line 3 is not valid UTF-8",
+	} {
+		if r, _, report := importZoneText(t, zoneHead+line+"\n"); r.Document != nil || !strings.Contains(report, want) {
+			t.Errorf("%q: got\n%s\nwant a refusal with %s", line, report, want)
+		}
+	}
+	for text, want := range map[string]string{
+		"a TXT \"x\u00a0y\" ; “quoted”\n": `a 60 TXT "x\194\160y"`,
+		"; old Mac\ra A 192.0.2.1\r":      "a 60 A 192.0.2.1",
+	} {
+		if _, records, report := importZoneText(t, zoneHead+text); records != want {
+			t.Errorf("%q: got\n%s\nwant %s", text, report, want)
+		}
+	}
+}

@@ -18,9 +18,13 @@ func zoneName(file, text, given string) (zone dnswire.Name, guessed bool, err er
 	case start == "":
 		return "", false, errors.New("the file is empty")
 	case strings.ContainsRune(text, 0):
-		return "", false, errors.New("the file is not text; convert BIND's raw format with named-compilezone -f raw -F text")
+		return "", false, errors.New("the file is not text, because it has NUL bytes; save it as UTF-8, " +
+			"or convert BIND's raw format with named-compilezone -f raw -F text")
 	case start[0] == '{' || start[0] == '[':
 		return "", false, errors.New("the file is not a zone file; import the JSON of the AWS CLI with `meridian import route53`")
+	}
+	if err := checkCharacters(text); err != nil {
+		return "", false, err
 	}
 	soa, origin := declaredNames(text)
 	name := cmp.Or(given, soa, nameInHeader(text), origin)

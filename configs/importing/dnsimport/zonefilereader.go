@@ -10,10 +10,14 @@ import (
 
 	"meridian/configs/importing"
 	"meridian/internal/network/dnswire"
+	"meridian/internal/text/textfile"
 )
 
 // defaultTTL is the TTL in a file that has no $TTL, no SOA record and no earlier TTL.
 const defaultTTL = 3600
+
+// ctrlZ is appended to a file by Windows' copy command.
+const ctrlZ = "\x1a"
 
 // Limits of a zone file, including what its directives add.
 const (
@@ -60,10 +64,10 @@ func startsWithHash(e dnswire.Entry) bool { return len(e.Fields) > 0 && e.Fields
 // read reads the entries of one file. Only a zone transfer has an end marker, so another file that was cut
 // off may still be valid. The report therefore points out a last line without a line break.
 func (z *zoneReader) read(f *fileScope, text string) {
-	if last := text[strings.LastIndexAny(text, "\r\n")+1:]; strings.Trim(last, " \t\x1a") != "" {
+	if last := text[strings.LastIndexByte(text, '\n')+1:]; strings.Trim(last, " \t"+ctrlZ) != "" {
 		z.notes = append(z.notes, importing.Note{File: f.name, Message: "the last line has no line break, so check that the file was not cut off: " + importing.Printable(last)})
 	}
-	for e := range dnswire.Entries(strings.TrimSuffix(text, "\x1a")) { // Windows' copy command appends Ctrl-Z
+	for e := range dnswire.Entries(strings.TrimSuffix(text, ctrlZ)) {
 		var err error
 		switch {
 		case z.stopped:
@@ -81,7 +85,8 @@ func (z *zoneReader) read(f *fileScope, text string) {
 			z.notes = append(z.notes, importing.Note{File: f.name, Path: linePath(e.Line), Message: "the line is read as a record, because comments start with ; and not with #"})
 		}
 		if err != nil {
-			z.errs = append(z.errs, importing.Note{File: f.name, Path: linePath(e.Line), Message: importing.Printable(strings.Join(e.Fields, " ")) + ": " + err.Error()})
+			message := importing.Printable(strings.Join(e.Fields, " ")) + ": " + err.Error()
+			z.errs = append(z.errs, importing.Note{File: f.name, Path: linePath(e.Line), Message: message})
 		}
 	}
 }
@@ -146,10 +151,29 @@ func (z *zoneReader) readIncluded(f fileScope, args []string) error {
 		}
 	}
 	data, err := z.include(f.name)
-	if err = cmp.Or(err, z.countExpansion(len(data))); err == nil {
-		z.read(&f, string(data))
+	text := withLineFeeds(data)
+	if err = cmp.Or(err, z.countExpansion(len(data)), checkCharacters(text)); err == nil {
+		z.read(&f, text)
 	}
 	return err
+}
+
+// checkCharacters returns an error for the first line that has a character that would be misread.
+func checkCharacters(text string) error {
+	if err := textfile.CheckUTF8([]byte(text)); err != nil {
+		return err
+	}
+	for e := range dnswire.Entries(strings.TrimSuffix(text, ctrlZ)) {
+		if err := e.CheckCharacters(); err != nil {
+			return fmt.Errorf("%s: %w", linePath(e.Line), err)
+		}
+	}
+	return nil
+}
+
+// withLineFeeds converts all line endings to LF. Otherwise a comment would continue after a CR.
+func withLineFeeds(data []byte) string {
+	return strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(data))
 }
 
 func (z *zoneReader) record(f *fileScope, e dnswire.Entry) error {
@@ -186,7 +210,7 @@ func (z *zoneReader) record(f *fileScope, e dnswire.Entry) error {
 func (r *fileRecord) readHeader(e dnswire.Entry) (owner string, hasTTL bool, err error) {
 	fields := e.Fields
 	if !e.Indented {
-		owner, fields = strings.TrimPrefix(fields[0], "\ufeff"), fields[1:]
+		owner, fields = fields[0], fields[1:]
 	}
 	r.class = "IN"
 	for i, field := range fields {

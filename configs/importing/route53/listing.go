@@ -9,7 +9,6 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"meridian/configs/importing"
 	"meridian/internal/network/dnswire"
@@ -40,16 +39,15 @@ func (p position) String() string { return cmp.Or(p.path, "the file") }
 type object = map[string]json.RawMessage
 
 // Read adds the output of one or more AWS CLI commands to the listing.
-// The file can be in UTF-8 or UTF-16. Arrays from --query work if they contain whole entries. A listing with
+// Arrays from --query work if they contain whole entries. A listing with
 // a pagination token is refused as truncated, but --query removes that token. A listing does not say whether
 // its zone is private.
 func (l *Listing) Read(source importing.Source) error {
-	data, err := textfile.Decode(source.Data)
+	data := source.Data
+	err := textfile.CheckUTF8(data)
 	switch {
 	case err != nil:
 		return err
-	case !utf8.Valid(data):
-		return errors.New("the file must be in UTF-8 or UTF-16")
 	case len(bytes.TrimSpace(data)) == 0:
 		return errors.New("the file is empty")
 	}
@@ -60,8 +58,8 @@ func (l *Listing) Read(source importing.Source) error {
 		case errors.Is(err, io.EOF):
 			return nil
 		case errors.As(err, &syntax):
-			line := 1 + bytes.Count(data[:min(int(syntax.Offset), len(data))], []byte("\n"))
-			return fmt.Errorf("line %d: invalid JSON (%w); export the listing with --output json", line, err)
+			line, near := importing.Locate(data, int(syntax.Offset)-1)
+			return fmt.Errorf("line %d: invalid JSON (%w)%s; export the listing with --output json", line, err, near)
 		case err != nil:
 			return errors.New("the listing is truncated, because the JSON ends unexpectedly; export it again")
 		}

@@ -1,8 +1,11 @@
 package dnswire
 
 import (
+	"fmt"
 	"iter"
 	"strings"
+
+	"meridian/internal/text/escape"
 )
 
 // Entry is a record or directive of a zone file, split into fields but not interpreted. It lets an
@@ -30,6 +33,20 @@ func Entries(text string) iter.Seq[Entry] {
 			}
 		}
 	}
+}
+
+// CheckCharacters returns an error if the entry has anything but ASCII and letters outside its
+// quotes and comments. A no-break space or a typographic quote would silently become part of a
+// name or of the data.
+func (e Entry) CheckCharacters() error {
+	for _, field := range e.Fields {
+		before, rest, _ := strings.Cut(field, `"`)
+		if after := rest[strings.LastIndexByte(rest, '"')+1:]; escape.Needed(before + after) {
+			const advice = `retype it, put the text in plain quotes, or write its bytes as \DDD`
+			return fmt.Errorf("%.200s has a special character; %s", escape.Quote(field), advice)
+		}
+	}
+	return nil
 }
 
 // fields splits the entry into its fields and its comments.
