@@ -76,7 +76,8 @@ func enter(fsys fs.FS, p string) error {
 	}
 	name := path.Base(p)
 	hidden := strings.HasPrefix(name, ".") && name != ".ci"
-	if hidden || name == "testdata" || name == "node_modules" || p == "bin" || p == "dist" {
+	isData := name == "testdata" || p == "e2e/released/chart" // a copy of the previous release's files
+	if hidden || isData || name == "node_modules" || p == "bin" || p == "dist" {
 		return fs.SkipDir
 	}
 	if _, err := fs.Stat(fsys, path.Join(p, "go.mod")); err == nil {
