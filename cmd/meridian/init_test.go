@@ -300,7 +300,7 @@ func TestInitRefusals(t *testing.T) {
 		{append(good, "--protocol", "ICMP"), `--protocol: "ICMP" must be one of HTTP, HTTPS, TCP`},
 		{append(good, "--protocol", "TCP"), `--port: a port is required`},
 		{append(good, "--plan-source", "api"), "--plan-source api needs at least two nodes"},
-		{append(good, "--zone", "gtm..com"), `service.yaml:5:7: zone: `},
+		{append(good, "--zone", "gtm..com"), `service.yaml:4:7: zone: `},
 		{append(good, "--backend", "West US 2=10.0.1.5"), "--target and --backend cannot be combined"},
 		{append(good, "--tls", "private-ca"), "no effect in a DNS-only setup"},
 		{append(good, "--local"), "each node needs one loopback address"},

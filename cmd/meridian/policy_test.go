@@ -45,7 +45,7 @@ func TestPolicyTest(t *testing.T) {
 			append([]string{file, "--request", "POST", "https://gw.example.com/a?b=1", "--body", "hello", "--backend-response", "refused,503,201"}, flags...), exitOK,
 			[]string{
 				"choose (" + file + ":4:5): when 1 of 1", "condition = \"true\"",
-				"sent (3 of 3), backend response 201\nPOST http://us.example.com/api/a?b=1\nContent-Length: 5\nForwarded: for=\"203.0.113.7\";host=\"gw.example.com\";proto=https\nVia: 1.1 meridian\nX-Forwarded-For: 203.0.113.7\nX-Forwarded-Host: gw.example.com\nX-Forwarded-Proto: https\nX-Key: ***\nX-Plain: text\nX-Request-Id: 00000000-0000-0000-0000-000000000000\nX-Who: 203.0.113.7!\n\nhello\n",
+				"sent (3 of 3), backend response 201\nPOST http://us.example.com/api/a?b=1\nCdn-Loop: meridian\nContent-Length: 5\nForwarded: for=\"203.0.113.7\";host=\"gw.example.com\";proto=https\nX-Forwarded-For: 203.0.113.7\nX-Forwarded-Host: gw.example.com\nX-Forwarded-Proto: https\nX-Key: ***\nX-Plain: text\nX-Request-Id: 00000000-0000-0000-0000-000000000000\nX-Who: 203.0.113.7!\n\nhello\n",
 				"response\n201 Created\n", "retrying in 2s",
 			},
 			nil,
