@@ -157,9 +157,12 @@ func findState(code routing.GeoCode) (Coordinates, bool) {
 	return Coordinates{}, false
 }
 
-// stateCode returns the code of a state, given its ISO 3166-2 suffix ("WA") or its English name
-// ("Washington"). It returns false if the state is unknown.
-func stateCode(country routing.GeoCode, s string) (routing.GeoCode, bool) {
+// State returns the code of a state of Australia, Canada or the United States, given its ISO 3166-2
+// suffix ("WA") or its English name ("Washington"). It returns false if the state is unknown.
+func State(country routing.GeoCode, s string) (routing.GeoCode, bool) {
+	if country != "AU" && country != "CA" && country != "US" {
+		return "", false
+	}
 	if _, ok := findState(country + "-" + routing.GeoCode(s)); ok {
 		return country + "-" + routing.GeoCode(s), true
 	}
@@ -172,13 +175,4 @@ func stateCode(country routing.GeoCode, s string) (routing.GeoCode, bool) {
 		}
 	}
 	return "", false
-}
-
-// State returns the code of a state of Australia, Canada or the United States,
-// given its ISO 3166-2 suffix or its English name.
-func State(country routing.GeoCode, name string) (routing.GeoCode, bool) {
-	if country != "AU" && country != "CA" && country != "US" {
-		return "", false
-	}
-	return stateCode(country, name)
 }

@@ -2,15 +2,18 @@ package geo
 
 import (
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"io"
+	"net/netip"
 	"os"
 	"sync"
 	"time"
 
+	"github.com/oschwald/maxminddb-golang/v2"
+
 	"meridian/internal/text/textfile"
 	"meridian/routing"
-	"meridian/routing/geo/internal/mmdbfile"
 )
 
 // staleAfter is the age at which a database is reported as outdated.
@@ -160,24 +163,79 @@ type databaseInfo struct {
 // readDatabase verifies and decodes an mmdb file. The result keeps no reference to the file's
 // bytes.
 func readDatabase(file []byte, from source) (*layer, databaseInfo, error) {
-	db, err := mmdbfile.Open(file)
+	db, err := maxminddb.OpenBytes(file)
 	if err != nil {
-		return nil, databaseInfo{}, err
+		return nil, databaseInfo{}, fmt.Errorf("opening: %w", err)
 	}
-	records := newRecordReader(from, db.Records())
-	var ipv4, ipv6 stepWriter
-	networks, err := db.Walk(mmdbfile.Visitor{
-		Record: records.id,
-		IPv4:   func(n mmdbfile.Network) { ipv4.push(key{n.Hi, n.Lo}, n.Value) },
-		IPv6:   func(n mmdbfile.Network) { ipv6.push(key{n.Hi, n.Lo}, n.Value) },
-	})
-	if err != nil {
+	if err := verify(db); err != nil {
 		return nil, databaseInfo{}, fmt.Errorf("verifying: %w", err)
 	}
-	if records.layout == layoutUnknown {
-		return nil, databaseInfo{}, fmt.Errorf("database type %q is not supported: it must be a country or city database from MaxMind, DB-IP or IPinfo", db.Type)
+	records := newRecordReader(from)
+	l, networks, err := readNetworks(db, records)
+	if err != nil {
+		return nil, databaseInfo{}, fmt.Errorf("reading the networks: %w", err)
 	}
-	return &layer{ipv4.close(), ipv6.close(), records.facts()}, databaseInfo{db.Type, records.layout, db.Built, networks}, nil
+	if records.layout == layoutUnknown {
+		return nil, databaseInfo{}, fmt.Errorf("database type %q is not supported: "+
+			"it must be a country or city database from MaxMind, DB-IP or IPinfo", db.Metadata.DatabaseType)
+	}
+	return l, databaseInfo{db.Metadata.DatabaseType, records.layout, db.Metadata.BuildTime().UTC(), networks}, nil
+}
+
+// errSharedNodes means that a search tree has more networks than its size allows, which is one more
+// than it has nodes. Without that limit, a tiny file could describe 2^128 networks.
+var errSharedNodes = errors.New("the search tree is damaged: its branches must not share nodes")
+
+// verify checks that a database is undamaged, and that listing its networks will end.
+func verify(db *maxminddb.Reader) error {
+	db.Metadata.Description = map[string]string{"en": "unused"} // Verify requires one, but the format does not
+	if err := db.Verify(); err != nil {
+		return err
+	}
+	leaves, limit := uint(0), 4*(db.Metadata.NodeCount+1) // up to three IPv6 ranges are aliases of IPv4
+	for range db.Networks(maxminddb.IncludeAliasedNetworks(), maxminddb.IncludeNetworksWithoutData()) {
+		if leaves++; leaves > limit {
+			return errSharedNodes
+		}
+	}
+	return nil
+}
+
+// readNetworks decodes a verified database, without the IPv6 aliases of IPv4. It also returns the
+// number of networks that have a record.
+func readNetworks(db *maxminddb.Reader, records *recordReader) (l *layer, networks int, err error) {
+	var ipv4, ipv6 stepWriter
+	options := []maxminddb.NetworksOption{maxminddb.IncludeNetworksWithoutData()}
+	// If one record covers all of IPv4, the module mistakes other networks with that record for aliases.
+	if first := db.Lookup(netip.IPv4Unspecified()).Prefix(); first.Addr().Is6() || first.Bits() == 0 {
+		options = append(options, maxminddb.IncludeAliasedNetworks())
+	}
+	leaves := uint(0)
+	for network := range db.Networks(options...) {
+		if leaves++; leaves > db.Metadata.NodeCount+1 {
+			return nil, 0, errSharedNodes
+		}
+		if network.Err() == nil && !network.Found() {
+			continue
+		}
+		id, err := records.id(network)
+		if err != nil {
+			return nil, 0, err
+		}
+		networks++
+		prefix, family := network.Prefix(), &ipv6
+		if prefix.Addr().Is4() {
+			family = &ipv4
+		} else if prefix.Addr().IsUnspecified() { // it contains ::/96, which holds the IPv4 addresses
+			ipv4.push(key{}, id)
+		}
+		first, last := keysOf(prefix)
+		family.push(first, id)
+		if next, ok := last.next(); ok {
+			family.push(next, 0)
+		}
+	}
+	return &layer{ipv4.close(), ipv6.close(), records.facts.list}, networks, nil
 }
 
 // geoCode returns the most specific code for a country and a state. The state may be a code or a
@@ -190,11 +248,8 @@ func geoCode(country, state string) routing.GeoCode {
 	if err != nil {
 		return ""
 	}
-	switch code {
-	case "AU", "CA", "US":
-		if s, ok := stateCode(code, state); ok {
-			return s
-		}
+	if s, ok := State(code, state); ok {
+		return s
 	}
 	return code
 }

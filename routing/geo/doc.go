@@ -21,8 +21,8 @@
 // Options.Changed is called. An invalid one is ignored.
 //
 // A city database has millions of networks, and a node does not answer before it
-// has read them. internal/mmdbfile reads a file in one pass, and the resulting layer
-// is cached in the data directory (cache.go), so that a restart only has to merge.
+// has read them. Each decoded database is therefore cached in the data directory
+// (cache.go), so that a restart only has to merge.
 //
 // Latency learned from measurements (routing/geo/rtt) is applied after the classes have been built
 // (learned.go). The number of classes is limited, and this order keeps learned data from using up

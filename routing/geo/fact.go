@@ -170,11 +170,8 @@ type interned[T comparable] struct {
 	ids  map[T]uint32
 }
 
-func newInterned[T comparable]() *interned[T] { return newInternedFor[T](0) }
-
-// newInternedFor reserves space for n values.
-func newInternedFor[T comparable](n int) *interned[T] {
-	l := &interned[T]{list: make([]T, 1, n+1), ids: make(map[T]uint32, n)}
+func newInterned[T comparable]() *interned[T] {
+	l := &interned[T]{list: make([]T, 1), ids: map[T]uint32{}}
 	l.ids[l.list[0]] = 0
 	return l
 }

@@ -376,12 +376,13 @@ func TestReadFileRejectsPipe(t *testing.T) {
 
 // TestLeafAboveIPv4 checks that a network that contains ::/96 also applies to IPv4.
 func TestLeafAboveIPv4(t *testing.T) {
-	file := mmdb(t, "test", time.Now(), network{"::/8", dbIP("DE", "", nil)}, network{"2a00::/16", dbIP("FR", "", nil)})
+	file := mmdb(t, "test", time.Now(), network{"::/8", dbIP("DE", "", nil)},
+		network{"2a00::/16", dbIP("FR", "", nil)}, network{"2c00::/16", dbIP("DE", "", nil)})
 	l, _, err := readDatabase(file, 1)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for a, want := range map[string]string{"1.2.3.4": "DE", "2a00::1": "FR", "2b00::1": ""} {
+	for a, want := range map[string]string{"1.2.3.4": "DE", "2a00::1": "FR", "2b00::1": "", "2c00::1": "DE"} {
 		family := l.ipv6
 		if addr(a).Is4() {
 			family = l.ipv4

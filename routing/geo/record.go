@@ -1,10 +1,13 @@
 package geo
 
 import (
+	"cmp"
+	"fmt"
 	"strconv"
 
+	"github.com/oschwald/maxminddb-golang/v2"
+
 	"meridian/routing"
-	"meridian/routing/geo/internal/mmdbfile"
 )
 
 // layout identifies the record schema of a database provider.
@@ -27,113 +30,82 @@ func (l layout) String() string {
 	return [...]string{"unknown", "MaxMind", "DB-IP", "IPinfo"}[l]
 }
 
-// record holds the top-level database fields of all supported providers.
-type record struct {
-	country, registeredCountry, continent, location, subdivisions mmdbfile.Value
-	countryCode, continentCode, state1, region                    mmdbfile.Value
-	latitude, longitude, lat, lng, loc                            mmdbfile.Value
+// record is the data of a network in a database. Its methods treat a field of the wrong type as missing.
+type record struct{ maxminddb.Result }
+
+// field returns the value at a path of map keys and list indexes, or nil.
+func (r record) field(path ...any) (value any) {
+	_ = r.DecodePath(&value, path...) // the file is verified, so an error means that the path has other types
+	return value
 }
 
-func (r *record) read(v mmdbfile.Value) {
-	*r = record{}
-	for name, value := range v.Fields() {
-		if !r.setNested(name, value) {
-			r.setFlat(name, value)
-		}
-	}
+func (r record) text(path ...any) string {
+	text, _ := r.field(path...).(string)
+	return text
 }
 
-// setNested stores a field of the MaxMind layout. It returns false for any other field name.
-func (r *record) setNested(name []byte, value mmdbfile.Value) bool {
-	switch string(name) {
-	case "country":
-		r.country = value
-	case "registered_country":
-		r.registeredCountry = value
-	case "continent":
-		r.continent = value
-	case "location":
-		r.location = value
-	case "subdivisions":
-		r.subdivisions = value
-	default:
-		return false
+// number returns a number, which IPinfo writes as text.
+func (r record) number(path ...any) (float64, bool) {
+	switch v := r.field(path...).(type) {
+	case float64:
+		return v, true
+	case float32:
+		return float64(v), true
+	case string:
+		f, err := strconv.ParseFloat(v, 64)
+		return f, err == nil
 	}
-	return true
-}
-
-// setFlat stores a field of the DB-IP or IPinfo layout.
-func (r *record) setFlat(name []byte, value mmdbfile.Value) {
-	switch string(name) {
-	case "country_code":
-		r.countryCode = value
-	case "continent_code":
-		r.continentCode = value
-	case "state1":
-		r.state1 = value
-	case "region":
-		r.region = value
-	case "latitude":
-		r.latitude = value
-	case "longitude":
-		r.longitude = value
-	case "lat":
-		r.lat = value
-	case "lng":
-		r.lng = value
-	case "loc":
-		r.loc = value
-	}
+	return 0, false
 }
 
 // layout detects which provider's schema the record uses, or returns layoutUnknown.
-func (r *record) layout() layout {
+func (r record) layout() layout {
+	fields, _ := r.field().(map[string]any)
+	for _, name := range []string{"country", "registered_country", "continent", "location", "subdivisions"} {
+		switch fields[name].(type) {
+		case map[string]any, []any:
+			return layoutMaxMind
+		}
+	}
 	switch {
-	case r.country.IsContainer(), r.registeredCountry.IsContainer(), r.continent.IsContainer(),
-		r.location.IsContainer(), r.subdivisions.IsContainer():
-		return layoutMaxMind
-	case r.country.Exists(), r.continentCode.Exists(), r.lat.Exists(), r.loc.Exists():
+	case fields["country"] != nil, fields["continent_code"] != nil, fields["lat"] != nil, fields["loc"] != nil:
 		return layoutIPinfo
-	case r.countryCode.Exists(), r.latitude.Exists():
+	case fields["country_code"] != nil, fields["latitude"] != nil:
 		return layoutDBIP
 	}
 	return layoutUnknown
 }
 
 // names returns the country and the state in a record of layout l.
-func (r *record) names(l layout) (country, state []byte) {
+func (r record) names(l layout) (country, state string) {
 	switch l {
 	case layoutMaxMind:
-		largest := r.subdivisions.First()
-		if state = largest.Field("iso_code").Text(); len(state) == 0 {
-			state = largest.Field("names").Field("en").Text() // DB-IP City Lite has state names but no state codes
+		if state = r.text("subdivisions", 0, "iso_code"); state == "" {
+			state = r.text("subdivisions", 0, "names", "en") // DB-IP City Lite has state names but no state codes
 		}
-		return r.country.Field("iso_code").Text(), state
+		return r.text("country", "iso_code"), state
 	case layoutIPinfo:
-		if country = r.countryCode.Text(); len(country) == 0 {
-			country = r.country.Text()
-		}
-		return country, r.region.Text()
+		return cmp.Or(r.text("country_code"), r.text("country")), r.text("region")
 	}
-	return r.countryCode.Text(), r.state1.Text()
+	return r.text("country_code"), r.text("state1")
 }
 
 // point returns the coordinates in a record of layout l, if it has valid ones.
-func (r *record) point(l layout) (point, bool) {
+func (r record) point(l layout) (point, bool) {
 	switch l {
 	case layoutMaxMind:
-		return readPoint(r.location.Field("latitude"), r.location.Field("longitude"))
+		return r.pointAt([]any{"location", "latitude"}, []any{"location", "longitude"})
 	case layoutIPinfo:
-		if p, ok := readPoint(r.lat, r.lng); ok {
+		if p, ok := r.pointAt([]any{"lat"}, []any{"lng"}); ok {
 			return p, true
 		}
 	}
-	return readPoint(r.latitude, r.longitude)
+	return r.pointAt([]any{"latitude"}, []any{"longitude"})
 }
 
-func readPoint(latitude, longitude mmdbfile.Value) (point, bool) {
-	lat, ok := readNumber(latitude)
-	lon, ok2 := readNumber(longitude)
+func (r record) pointAt(latitudePath, longitudePath []any) (point, bool) {
+	lat, ok := r.number(latitudePath...)
+	lon, ok2 := r.number(longitudePath...)
 	c := Coordinates{lat, lon}
 	if !ok || !ok2 || c.Validate() != nil {
 		return point{}, false
@@ -141,85 +113,65 @@ func readPoint(latitude, longitude mmdbfile.Value) (point, bool) {
 	return pointOf(c), true
 }
 
-// readNumber reads a number, which IPinfo writes as text.
-func readNumber(v mmdbfile.Value) (float64, bool) {
-	if text := v.Text(); len(text) > 0 {
-		f, err := strconv.ParseFloat(string(text), 64)
-		return f, err == nil
-	}
-	return v.Float()
-}
+// maxRecords is the maximum number of different records in a database.
+const maxRecords = 4 << 20
 
-// recordReader converts the raw records of one database to fact structs and assigns them IDs. It
-// ignores fields that have the wrong type or are out of range.
+// recordReader converts the records of one database to facts. Many networks share a record, which
+// is decoded only once.
 type recordReader struct {
 	from source
 	// layout is the database's schema, detected from the first record that matches a known
 	// provider.
-	layout layout
-	record record // the record being read
-	codes  *interned[routing.GeoCode]
-	// byNames maps a country and a state, concatenated as the file spells them, to an index into
-	// codes.
-	byNames map[string]uint32
-	packed  *interned[packedFact]
+	layout   layout
+	facts    factList
+	byOffset map[uintptr]uint32            // the ID in facts of each record that has been decoded
+	byNames  map[[2]string]routing.GeoCode // caches geoCode, which searches the list of states
 }
 
-// packedFact is a compact geolocation record that is quick to hash. This matters for the hundreds
-// of thousands of records in a city database.
-type packedFact struct {
-	// code is the index of the geographic code in recordReader.codes.
-	code    uint16
-	located uint16 // 1 if the coordinates are known
-	at      point
-}
-
-func newRecordReader(from source, records int) *recordReader {
+func newRecordReader(from source) *recordReader {
 	return &recordReader{
-		from: from, codes: newInterned[routing.GeoCode](), byNames: make(map[string]uint32), packed: newInternedFor[packedFact](records),
+		from: from, facts: newFactList(), byOffset: map[uintptr]uint32{}, byNames: map[[2]string]routing.GeoCode{},
 	}
 }
 
-// id converts a record and returns its index in the list that r.facts returns.
-func (r *recordReader) id(v mmdbfile.Value) uint32 {
-	r.record.read(v)
+// id returns the ID of a network's location in r.facts.
+func (r *recordReader) id(network maxminddb.Result) (uint32, error) {
+	if err := network.Err(); err != nil {
+		return 0, err
+	}
+	if id, ok := r.byOffset[network.Offset()]; ok {
+		return id, nil
+	}
+	if len(r.byOffset) == maxRecords {
+		return 0, fmt.Errorf("the file has more than %d different records", maxRecords)
+	}
+	data := record{network}
 	if r.layout == layoutUnknown {
-		r.layout = r.record.layout()
+		r.layout = data.layout()
 	}
-	f := packedFact{code: uint16(r.code(r.record.names(r.layout)))}
-	if at, ok := r.record.point(r.layout); ok {
-		f.at, f.located = at, 1
-	}
-	return r.packed.id(f)
+	f := fact{geo: r.code(data.names(r.layout)), geoFrom: r.from, atFrom: r.from}
+	f.at, f.located = data.point(r.layout)
+	id := r.facts.id(f)
+	r.byOffset[network.Offset()] = id
+	return id, nil
 }
 
 // maxStateName is the length above which a state name is ignored.
 const maxStateName = 62
 
-// code converts a country and a state to a geographic code, and returns its index in r.codes.
-func (r *recordReader) code(country, state []byte) uint32 {
+// code converts a country and a state, as the file spells them, to a geographic code.
+func (r *recordReader) code(country, state string) routing.GeoCode {
 	if len(country) != 2 {
-		return 0
+		return ""
 	}
 	if len(state) > maxStateName {
-		state = nil
+		state = ""
 	}
-	var buffer [2 + maxStateName]byte
-	names := append(append(buffer[:0], country...), state...)
-	id, ok := r.byNames[string(names)]
+	names := [2]string{country, state}
+	code, ok := r.byNames[names]
 	if !ok {
-		id = r.codes.id(geoCode(string(country), string(state)))
-		r.byNames[string(names)] = id
+		code = geoCode(country, state)
+		r.byNames[names] = code
 	}
-	return id
-}
-
-// facts returns the distinct geolocation records that were read. Index 0 is the empty record.
-func (r *recordReader) facts() []fact {
-	out := make([]fact, len(r.packed.list))
-	for i := 1; i < len(out); i++ {
-		f := r.packed.list[i]
-		out[i] = fact{geo: r.codes.list[f.code], at: f.at, located: f.located == 1, geoFrom: r.from, atFrom: r.from}
-	}
-	return out
+	return code
 }
