@@ -10,7 +10,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"sync/atomic"
@@ -212,34 +211,6 @@ func (b *Bundle) File(name string) *File {
 		return nil
 	}
 	return &b.Files[i]
-}
-
-// WriteTo writes the document as service.json, together with its files, into dir, which
-// it creates if necessary. Loading that service.json yields the same Document and Files.
-func (b *Bundle) WriteTo(dir string) error {
-	if err := b.writeTo(dir); err != nil {
-		return fmt.Errorf("writing bundle: %w", err)
-	}
-	return nil
-}
-
-func (b *Bundle) writeTo(dir string) error {
-	if b.Document == nil {
-		return errInvalidDocument
-	}
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return err
-	}
-	root, err := os.OpenRoot(dir)
-	if err != nil {
-		return err
-	}
-	errs := []error{root.WriteFile(bundleName, indented(b.Document), 0o644)}
-	for _, f := range b.Files {
-		name := filepath.FromSlash(f.Name)
-		errs = append(errs, root.MkdirAll(filepath.Dir(name), 0o755), root.WriteFile(name, f.Data, 0o644))
-	}
-	return errors.Join(append(errs, root.Close())...)
 }
 
 var errInvalidDocument = errors.New("the service document has errors")
