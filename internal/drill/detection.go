@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"meridian/healthprobe"
@@ -138,10 +139,10 @@ func (r *Report) detectionSection() section {
 		Head:    []string{"Profile", "Probe interval", "Timeout", "Tolerated failures", "Expected detection time", "TTL", "Cached answers expire within"},
 	}
 	text := []string{"Detection takes at least interval × tolerated failures, and at most one more interval plus the timeout."}
+	if slices.ContainsFunc(r.Detection.Monitors, func(m Monitor) bool { return m.FastInterval > 0 }) {
+		text = append(text, "It is faster with a fastInterval, because probes speed up once a failure is suspected.")
+	}
 	for _, m := range r.Detection.Monitors {
-		if m.FastInterval > 0 {
-			text = append(text, fmt.Sprintf("Profile %s is faster, because it probes every %s once a failure is suspected.", m.Profile, duration(m.FastInterval)))
-		}
 		t.add(m.Profile, duration(m.Interval), duration(m.Timeout), fmt.Sprint(m.Tolerated),
 			duration(m.Fastest())+" to "+duration(m.Slowest()), duration(m.TTL), duration(m.Slowest()+m.TTL))
 	}

@@ -121,3 +121,14 @@ func TestTimeLimitsApplyToTheSlowestProfileAndNode(t *testing.T) {
 		}
 	}
 }
+
+func TestFastProbesAreExplainedOnce(t *testing.T) {
+	for fast, want := range map[time.Duration]int{0: 0, time.Second: 1} {
+		var r Report
+		m := Monitor{Interval: 10 * time.Second, FastInterval: fast}
+		r.Detection.Monitors = []Monitor{m, m}
+		if text := strings.Join(r.detectionSection().Text, " "); strings.Count(text, "fastInterval") != want {
+			t.Errorf("got %q, want %d mentions of fastInterval", text, want)
+		}
+	}
+}
