@@ -18,3 +18,11 @@ answer() { sed -E "\,\"client\":\"$1\".*\"name\":\"contoso, s/\"data\":\[[^]]*\]
 differs "0.1.0 0.2.0" timed-answers.txt answer 31.13.64.0/24 127.77.0.3
 differs 0.1.0 timed-answers.txt answer 2.16.0.0/24 127.77.0.23
 differs 0.2.0 timed-answers.txt answer 200.1.1.0/24 127.77.0.1
+
+# Stored plans are migrated when they are read.
+for document in "$expected"/plans/*/service.json; do
+  differs "0.1.0 0.2.0 0.3.0 0.4.0 0.5.0 0.6.0" "${document#"$expected"/}" jq -S -f "$here/migrated.jq"
+done
+
+# upgrade.sh edits the file of the node alone, which becomes its next plan.
+differs "0.4.0 0.5.0 0.6.0" includes.txt sed 's/"1.2.1bd28fe17fae"/"1.3.f10f8d4b183c"/'

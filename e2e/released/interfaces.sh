@@ -15,6 +15,18 @@ release=$1 meridian=$(realpath "$2")
 . "$here/nodes.sh"
 got=$nodes/interfaces; mkdir "$got"; export LC_ALL=C
 
+# lose TEXT fails unless interfaces/removed.txt lists the loss.
+mapfile -t removed < <(grep '^[^#]' "$here/interfaces/removed.txt")
+declare -A matched
+lose() {
+  local pattern
+  for pattern in "${removed[@]}"; do
+    # shellcheck disable=SC2053 # it is a pattern
+    if [[ $1 == ${pattern//[/\\[} ]]; then matched[$pattern]=1; return; fi
+  done
+  fail "$1"
+}
+
 verbs() { # verbs VERB...: a line for each verb and flag below it
   local help c; help=$("$meridian" "$@" --help 2>&1)
   echo "meridian${*:+ $*}"
@@ -27,7 +39,7 @@ verbs | sort -u > "$got/cli.txt"
 for d in node service; do
   narrowed=$(jq -rn --argjson defaults false --slurpfile old "$here/interfaces/schema-$d.json" --slurpfile new "$here/../../configs/schema/$d.json" \
     -f "$here/schema.jq") || fail "the $d schemas could not be compared"
-  [ -z "$narrowed" ] || while read -r line; do fail "$d schema: $line"; done <<< "$narrowed"
+  [ -z "$narrowed" ] || while read -r line; do lose "$d schema: $line"; done <<< "$narrowed"
 done
 
 # A key is required if check reports an error for it although the file does not contain it.
@@ -48,7 +60,7 @@ for n in 1 2 3; do
   { printf %b "\0\064$question" >&3; head -c 2 <&3 > "$nodes/answer"; } 3<> "/dev/tcp/127.77.0.$n/5300"
   for u in sticky orders/1 status-0123456789abcdef nothing; do curl -s -m 5 -o "$nodes/answer" -H 'Host: contoso.gtm.test' "http://127.77.0.$n:8080/$u"; done
 done
-ask westus2-1 location disable westeurope --for 1m --bypass degraded,relay,minEnabledLocations,emptyAnswer \
+ask westus2-1 location disable westeurope --for 1m --bypass degraded,relay,minEnabledLocations,emptyAnswer,stored \
   --reason interfaces > out 2>&1 || fail "disabling a location: $(cat out)"
 curl -s -m 5 -o "$nodes/answer" -H 'Host: contoso.gtm.test' http://127.77.0.2:8080/sticky
 sleep 2
@@ -63,11 +75,14 @@ end
 cp "$here"/interfaces/*.txt "$nodes"
 jq -r -f "$here/openapi.jq" "$here/interfaces/openapi.json" | sort -u > "$nodes/openapi.txt"
 for f in cli openapi documents metrics; do
-  while read -r line; do fail "$f: $line"; done < <(comm -23 "$nodes/$f.txt" "$got/$f.txt")
+  while read -r line; do lose "$f: $line"; done < <(comm -23 "$nodes/$f.txt" "$got/$f.txt")
   while read -r line; do
     route=$(cut -d ' ' -f 1,2 <<< "$line") # a route that is new may need what it likes
     [ $f = openapi ] && ! grep -qxF "$route" "$nodes/$f.txt" && continue
     fail "$f: now needed: $line"
   done < <(comm -13 "$nodes/$f.txt" "$got/$f.txt" | grep ' requires ')
+done
+for pattern in "${removed[@]}"; do
+  [ "${matched[$pattern]:-}" ] || fail "removed.txt: nothing matches $pattern"
 done
 conclude "the interfaces of $release still exist"

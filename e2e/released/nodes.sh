@@ -19,6 +19,8 @@ cd "$nodes" || exit 2 # the scaling command writes to its working directory
 for n in $all; do [ "${AS_IS:-}" ] || move_times "$nodes/data-$n"; done
 # shellcheck source=/dev/null
 . "$here/readers/$release.sh"
+# shellcheck source=e2e/released/upgrade.sh
+. "$here/upgrade.sh"
 # shellcheck source=e2e/released/differences.sh
 . "$here/differences.sh"
 
@@ -60,6 +62,7 @@ compare() {
     case $f in
       stopped | head-*) continue ;;
       left.txt) compare_left "$round"; continue ;;
+      plans/*/service.json) jq -S . "$nodes/got/$f" > sorted && mv sorted "$nodes/got/$f" ;; # as in differences.sh
     esac
     diff -u --label "$release $f" --label "now $f" "$expected/$f" "$nodes/got/$f" > "$nodes/diff" 2>&1 && continue
     fail "$round: $f differs"; head -40 "$nodes/diff"

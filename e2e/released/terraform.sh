@@ -18,7 +18,7 @@ provider_installation {
 }
 END
 export LC_ALL=C HOME=$nodes TF_CLI_CONFIG_FILE=$nodes/tofurc TF_INPUT=0
-run_tofu() { tofu -chdir=workspace "$@" -no-color > out 2>&1 || { fail "tofu $*:"; tail -60 out; return 1; }; }
+run_tofu() { tofu -chdir=workspace "$@" -no-color -compact-warnings > out 2>&1 || { fail "tofu $*:"; tail -60 out; return 1; }; }
 
 # An argument may be added, but it must be optional unless its block is new too.
 compare_schema() {
