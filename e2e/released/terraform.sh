@@ -47,6 +47,16 @@ apply_changes() {
   [ "$got" = "$(cat "$unpacked/terraform/changed.txt")" ] || fail "the changes did not take effect: $got"
 }
 
+# The migration adds a key to the profile smtp of 0.5.0. The provider then reads the whole profile from the plan, which
+# spells PT20S as 20s. One apply restores the spelling of the configuration.
+apply_migrated() {
+  local changed
+  [ "$release" = 0.5.0 ] || return 0
+  run_tofu apply -auto-approve || return
+  changed=$(awk '/^ +[-+~] / && $2 != "update" {print $2}' out | paste -sd ' ')
+  [ "$changed" = "resource etag failover_delay" ] || fail "after the migration, tofu changed: $changed"
+}
+
 compare_schema
-start && run_tofu plan -detailed-exitcode && apply_changes
+start && apply_migrated && run_tofu plan -detailed-exitcode && apply_changes
 conclude "the Terraform state of $release shows no difference, and can be changed"

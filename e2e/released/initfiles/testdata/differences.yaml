@@ -6,4 +6,7 @@
 #
 # "changes" holds lines as the test prints them: "FILE SETTING: OLD -> NEW". In "commands" and "changes",
 # * matches any text. Every command and change of an entry must match a difference.
-[]
+
+- reason: Node files have one set of defaults, so the Helm values no longer select them.
+  commands: ["kubernetes-*"]
+  changes: ["values-*.yaml edition: 2 -> unset"]
