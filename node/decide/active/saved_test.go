@@ -13,11 +13,11 @@ import (
 	"meridian/node/state/election"
 )
 
-// newElectingPair returns two locations of edition 2 without primaryCheck. The disk of b fails from now on.
+// newElectingPair returns two locations without primaryCheck. The disk of b fails from now on.
 func newElectingPair(t *testing.T, errno syscall.Errno) pair {
 	p := newPair(t)
 	for _, n := range []*pairNode{p.a, p.b} {
-		n.views["db"] = &election.View{Candidates: n.views["db"].Candidates, Protective: true, ManualFailback: true}
+		n.views["db"] = &election.View{Candidates: n.views["db"].Candidates, ManualFailback: true}
 	}
 	p.b.diskError.Store(uintptr(errno))
 	return p
@@ -110,11 +110,11 @@ func TestSlowSaveOfOneProfileClosesNoOther(t *testing.T) {
 }
 
 func TestMoveWaitsForASlowDiskWithoutBlamingIt(t *testing.T) {
-	for _, protective := range []bool{false, true} {
+	for _, manual := range []bool{false, true} {
 		clocktest.Bubble(t, func(t *testing.T) {
 			p := newElectingPair(t, 0)
 			for _, n := range []*pairNode{p.a, p.b} {
-				n.views["db"].Protective = protective
+				n.views["db"].ManualFailback = manual
 			}
 			p.run(time.Second)
 			p.b.diskHang.Store(int64(3 * time.Second))

@@ -20,50 +20,46 @@ const shopInBoth = `profiles:
     endpoints: [{name: eu, location: westeurope}, {name: us, location: westus2}]
 `
 
-func TestRelapseAbortsOnlyInEdition2(t *testing.T) {
-	for edition, want := range map[string]string{"": "", "edition: 2\n": drill.RecoveryCheck} {
-		dir := t.TempDir()
-		clocktest.Bubble(t, func(t *testing.T) {
-			n := newTestNodeOf(t, nodetest.Open(t, dir), twoLocations+shopInBoth+edition)
-			order := api.DrillOrder{Location: "westeurope", For: "10m", Force: true}
-			change, err := n.StartDrill(t.Context(), order, api.ChangeOptions{By: "alice"})
-			if err != nil {
-				t.Fatal(err)
-			}
-			id := strings.TrimPrefix(change.Object, "drill/")
-			n.findLocking(id).spec.Context.DNSOnly = false // the fixture registers no gateway
-			serve := func(r stats.Request, want string) {
-				for range 12 {
-					for range 10 {
-						n.counters.Profile("shop").CountResult(&r, "/", netip.Addr{})
-					}
-					n.run(time.Second)
+func TestRelapseAbortsADrill(t *testing.T) {
+	dir := t.TempDir()
+	clocktest.Bubble(t, func(t *testing.T) {
+		n := newTestNodeOf(t, nodetest.Open(t, dir), twoLocations+shopInBoth)
+		order := api.DrillOrder{Location: "westeurope", For: "10m", Force: true}
+		change, err := n.StartDrill(t.Context(), order, api.ChangeOptions{By: "alice"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		id := strings.TrimPrefix(change.Object, "drill/")
+		n.findLocking(id).spec.Context.DNSOnly = false // the fixture registers no gateway
+		serve := func(r stats.Request, want string) {
+			for range 12 {
+				for range 10 {
+					n.counters.Profile("shop").CountResult(&r, "/", netip.Addr{})
 				}
-				if d, err := n.Drill(t.Context(), id); err != nil || d.AbortedBy != want {
-					t.Errorf("%q, status %d: got an abort by %q, %v; want %q", edition, r.Status, d.AbortedBy, err, want)
-				}
+				n.run(time.Second)
 			}
-			serve(stats.Request{Status: 200, HandledIn: "westus2"}, "")
-			l, loss := n.opts.Snapshots.Load(), drillRun{began: time.Now(), spec: n.findLocking(id).spec}
-			loss.spec.Mode = drill.Loss
-			if n.checkRecovery(&loss, l, loss.began.Add(time.Second)); loss.check != (recoveryCheck{}) {
-				t.Error("the check of a loss drill started before the TTL had passed")
+			if d, err := n.Drill(t.Context(), id); err != nil || d.AbortedBy != want {
+				t.Errorf("status %d: got an abort by %q, %v; want %q", r.Status, d.AbortedBy, err, want)
 			}
-			serve(stats.Request{Status: 500, Failed: true, HandledIn: "westus2"}, want)
-		})
-	}
+		}
+		serve(stats.Request{Status: 200, HandledIn: "westus2"}, "")
+		l, loss := n.opts.Snapshots.Load(), drillRun{began: time.Now(), spec: n.findLocking(id).spec}
+		loss.spec.Mode = drill.Loss
+		if n.checkRecovery(&loss, l, loss.began.Add(time.Second)); loss.check != (recoveryCheck{}) {
+			t.Error("the check of a loss drill started before the TTL had passed")
+		}
+		serve(stats.Request{Status: 500, Failed: true, HandledIn: "westus2"}, drill.RecoveryCheck)
+	})
 }
 
 func TestStandbyWithoutBackends(t *testing.T) {
-	for _, edition := range []string{"", "edition: 2\n"} {
-		l := *newTestNodeOf(t, nodetest.Open(t, t.TempDir()), twoLocations+shopInBoth+edition).opts.Snapshots.Load()
-		standby := snapshot.Deployment{Profile: "shop", Location: "westus2"}
-		l.Applications.In = map[snapshot.Deployment]snapshot.Application{standby: snapshot.NoBackends}
-		for _, mode := range []drill.Mode{drill.Drain, drill.Loss, drill.Outage} {
-			got := standbyFaults(&l, &drill.Spec{Location: "westeurope", Mode: mode}, false)
-			if len(got) != 1 || got[0].Down != (edition != "" && mode != drill.Drain) {
-				t.Errorf("%q, %s: got %+v", edition, mode, got)
-			}
+	l := *newTestNodeOf(t, nodetest.Open(t, t.TempDir()), twoLocations+shopInBoth).opts.Snapshots.Load()
+	standby := snapshot.Deployment{Profile: "shop", Location: "westus2"}
+	l.Applications.In = map[snapshot.Deployment]snapshot.Application{standby: snapshot.NoBackends}
+	for _, mode := range []drill.Mode{drill.Drain, drill.Loss, drill.Outage} {
+		got := standbyFaults(&l, &drill.Spec{Location: "westeurope", Mode: mode}, false)
+		if len(got) != 1 || got[0].Down != (mode != drill.Drain) {
+			t.Errorf("%s: got %+v", mode, got)
 		}
 	}
 }

@@ -38,27 +38,25 @@ func activate(profile, location string) []api.Switch {
 
 func TestChangeIsRefusedIfItsMoveCannotBeSaved(t *testing.T) {
 	errDisks := errors.New("bad disks")
-	for edition, want := range map[string]error{"1": nil, "2": errDisks} {
-		o := openWith(t, nodetest.New(t), "edition: "+edition+"\n"+nodetest.SingleActive, nil)
-		o.opts.IsActive = func(routing.ProfileName, routing.LocationName) bool { return true }
-		o.opts.CheckDisks = func(_ context.Context, next *snapshot.Live) error {
-			v := next.ElectionView(next.SingleActiveProfiles()[0])
-			if v.Forced != "westeurope" && v.Candidates[0].Fitness != election.Disabled {
-				t.Errorf("got %+v, want the view after the change", v)
-			}
-			return errDisks
+	o := openWith(t, nodetest.New(t), nodetest.SingleActive, nil)
+	o.opts.IsActive = func(routing.ProfileName, routing.LocationName) bool { return true }
+	o.opts.CheckDisks = func(_ context.Context, next *snapshot.Live) error {
+		v := next.ElectionView(next.SingleActiveProfiles()[0])
+		if v.Forced != "westeurope" && v.Candidates[0].Fitness != election.Disabled {
+			t.Errorf("got %+v, want the view after the change", v)
 		}
-		for _, change := range [][]api.Switch{disableLocation("westus2"), activate("db", "westeurope")} {
-			if _, err := o.Switch(t.Context(), change, terms()); !errors.Is(err, want) {
-				t.Errorf("edition %s, %+v: got %v, want %v", edition, change, err, want)
-			}
-			if _, err := o.Switch(t.Context(), change, terms(catalogue.CheckStored)); err != nil {
-				t.Errorf("edition %s, %+v with a bypass: %v", edition, change, err)
-			}
-			reset := []api.Switch{{Object: change[0].Object, Property: change[0].Property, Reset: true}}
-			if _, err := o.Switch(t.Context(), reset, terms()); err != nil {
-				t.Errorf("edition %s, %+v: %v", edition, reset, err)
-			}
+		return errDisks
+	}
+	for _, change := range [][]api.Switch{disableLocation("westus2"), activate("db", "westeurope")} {
+		if _, err := o.Switch(t.Context(), change, terms()); !errors.Is(err, errDisks) {
+			t.Errorf("%+v: got %v, want %v", change, err, errDisks)
+		}
+		if _, err := o.Switch(t.Context(), change, terms(catalogue.CheckStored)); err != nil {
+			t.Errorf("%+v with a bypass: %v", change, err)
+		}
+		reset := []api.Switch{{Object: change[0].Object, Property: change[0].Property, Reset: true}}
+		if _, err := o.Switch(t.Context(), reset, terms()); err != nil {
+			t.Errorf("%+v: %v", reset, err)
 		}
 	}
 }

@@ -31,7 +31,7 @@ apis: [{name: default, path: /, backend: nearest}]
 	for name, tt := range map[string]struct {
 		us, eu snapshot.Application
 		change []api.Switch
-		want   string // in edition 2
+		want   string
 	}{
 		"both work":                {works, works, disableLocation("westus2"), accepted},
 		"the broken one":           {works, down, disableLocation("westeurope"), accepted},
@@ -47,8 +47,8 @@ apis: [{name: default, path: /, backend: nearest}]
 		"backend was just enabled": {works, down, set("backend/us", intent.BackendStatus, "Disabled"), warned},
 		"broken backend":           {works, down, set("backend/eu", intent.BackendStatus, "Disabled"), accepted},
 	} {
-		result := func(edition string, bypass ...string) string {
-			o := openWith(t, nodetest.New(t), document+edition, nil)
+		result := func(bypass ...string) string {
+			o := openWith(t, nodetest.New(t), document, nil)
 			o.publisher.(*publisher.Publisher).UpdateApplications(snapshot.Applications{
 				In: map[snapshot.Deployment]snapshot.Application{
 					{Profile: "contoso", Location: "westus2"}: tt.us, {Profile: "contoso", Location: "westeurope"}: tt.eu,
@@ -72,15 +72,13 @@ apis: [{name: default, path: /, backend: nearest}]
 			}
 			return accepted
 		}
-		want := []string{tt.want, tt.want, tt.want}
+		want := []string{tt.want, tt.want}
 		if tt.want == refused {
-			want[1], want[2] = warned, warned
+			want[1] = warned
 		}
-		got := []string{
-			result("edition: 2\n"), result("edition: 2\n", catalogue.CheckMinEnabled, catalogue.CheckEmptyPool), result(""),
-		}
+		got := []string{result(), result(catalogue.CheckMinEnabled, catalogue.CheckEmptyPool)}
 		if !slices.Equal(got, want) {
-			t.Errorf("%s: in edition 2, with a bypass and in edition 1, got %v, want %v", name, got, want)
+			t.Errorf("%s: without and with a bypass, got %v, want %v", name, got, want)
 		}
 	}
 }

@@ -1,6 +1,9 @@
 package plans
 
 import (
+	"crypto/sha256"
+	"encoding/binary"
+	"fmt"
 	"testing"
 	"time"
 
@@ -17,11 +20,16 @@ func TestUpgradeDoesNotReapplyFile(t *testing.T) {
 	if _, err := n.commits.writeHead(t.Context(), active, head, proposal{}, func() {}); err != nil {
 		t.Fatal(err)
 	}
-	b, err := configs.NewBundle("service.yaml", []byte(document("192.0.2.2")+"geo: {overrides: []}\n"), nil)
-	if err != nil || b.FormerHash == b.Hash {
-		t.Fatalf("got %+v and error %v, want two different hashes", b, err)
+	b, err := configs.NewBundle("service.yaml", []byte(document("192.0.2.2")), nil)
+	if err != nil {
+		t.Fatal(err)
 	}
-	n.file.remember(b.FormerHash, 1)
+	text := b.AsSubmitted()
+	former := fmt.Sprintf("%x", sha256.Sum256(append(binary.BigEndian.AppendUint64(nil, uint64(len(text))), text...)))
+	if former == b.Hash || !b.HadHash(former) {
+		t.Fatalf("got %s, want a former hash that differs from %s", former, b.Hash)
+	}
+	n.file.remember(former, 1)
 	if !n.file.unchanged(b) {
 		t.Error("got a changed file, want it unchanged")
 	}

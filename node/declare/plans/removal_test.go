@@ -41,20 +41,16 @@ profiles:
       - {name: us, target: 192.0.2.4, geoMapping: [US]}
       - {name: japaneast, location: japaneast, target: 192.0.2.5, geoMapping: [WORLD]}
 `
-	for edition, want := range map[string]string{
-		"":           "shop/japaneast-2 shop/japaneast japaneast",
-		"edition: 2": "shop/japaneast-2 shop/japaneast ns2.gtm.test japaneast",
-	} {
-		g := nodetest.Compile(t, edition+document)
-		plan := plandiff.Compiled{Service: g.Service, Bundle: g.Bundle}
-		changes, err := locationDeletions(plan, "japaneast", func(a any) bool { return a != "192.0.2.1" })
-		var names []string
-		for _, c := range changes {
-			names = append(names, c.Name)
-		}
-		if got := strings.Join(names, " "); got != want || err != nil {
-			t.Errorf("%q: got %q, %v, want %q", edition, got, err, want)
-		}
+	g := nodetest.Compile(t, document)
+	plan := plandiff.Compiled{Service: g.Service, Bundle: g.Bundle}
+	changes, err := locationDeletions(plan, "japaneast", func(a any) bool { return a != "192.0.2.1" })
+	var names []string
+	for _, c := range changes {
+		names = append(names, c.Name)
+	}
+	const want = "shop/japaneast-2 shop/japaneast ns2.gtm.test japaneast"
+	if got := strings.Join(names, " "); got != want || err != nil {
+		t.Errorf("got %q, %v, want %q", got, err, want)
 	}
 }
 
@@ -85,7 +81,7 @@ func (n *testNode) markForRemoval(t *testing.T, locations ...string) {
 func TestHeldRemovalIsRetriedLaterAndDelaysNoOther(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
 		start, attempts, withBackends := time.Now(), 0, map[routing.LocationName]bool{}
-		n := startNode(t, t.TempDir(), "edition: 2\n"+threeLocations, func(o *Options) {
+		n := startNode(t, t.TempDir(), threeLocations, func(o *Options) {
 			o.Source, o.Overrides = "api", warningOverrides{}
 			o.SafeToRemove = func(_ context.Context, _ *snapshot.Live, name routing.LocationName, backends bool) bool {
 				withBackends[name] = backends
@@ -124,9 +120,8 @@ func TestHeldRemovalIsRetriedLaterAndDelaysNoOther(t *testing.T) {
 func TestRemovalWaitsOnlyForBackendsThatItDeletes(t *testing.T) {
 	onlyEU := strings.Replace(threeLocations, "region: westus2", "region: westeurope", 1)
 	for document, want := range map[string]string{
-		"edition: 2\n" + threeLocations: "eu",
-		"edition: 2\n" + onlyEU:         "", // the last backends are kept
-		threeLocations:                  "",
+		threeLocations: "eu",
+		onlyEU:         "", // the last backends are kept
 	} {
 		n := startNode(t, t.TempDir(), document, nil)
 		if got := strings.Join(n.removals.deletedBackends(n.publisher.Load(), "westeurope"), " "); got != want {
@@ -150,24 +145,20 @@ func (o warningOverrides) Execute(_ context.Context, commands []intent.Command, 
 }
 
 func TestRemovalOfTheLastWorkingLocation(t *testing.T) {
-	const edition2 = "edition: 2\n"
 	for _, test := range []struct {
-		edition      string
 		harmful      intent.Property
 		bypass       []string
 		now, refused bool
 	}{
-		{edition2, "", nil, true, false},
-		{edition2, intent.DisableGateway, nil, true, true},
-		{edition2, intent.DisableGateway, []string{catalogue.CheckLiveLocation}, true, false},
-		{edition2, intent.DisableGateway, []string{catalogue.CheckMinEnabled}, true, false},
-		{edition2, intent.BackendStatus, nil, true, true},
-		{edition2, intent.BackendStatus, []string{catalogue.CheckLiveLocation}, true, false},
-		{edition2, intent.BackendStatus, nil, false, true},
-		{"", intent.DisableGateway, nil, true, false},
-		{"", intent.BackendStatus, nil, false, false},
+		{"", nil, true, false},
+		{intent.DisableGateway, nil, true, true},
+		{intent.DisableGateway, []string{catalogue.CheckLiveLocation}, true, false},
+		{intent.DisableGateway, []string{catalogue.CheckMinEnabled}, true, false},
+		{intent.BackendStatus, nil, true, true},
+		{intent.BackendStatus, []string{catalogue.CheckLiveLocation}, true, false},
+		{intent.BackendStatus, nil, false, true},
 	} {
-		n := startNode(t, t.TempDir(), test.edition+threeLocations, func(o *Options) {
+		n := startNode(t, t.TempDir(), threeLocations, func(o *Options) {
 			o.Source, o.Overrides = "api", warningOverrides{property: test.harmful}
 			o.SafeToRemove = func(context.Context, *snapshot.Live, routing.LocationName, bool) bool { return true }
 		})

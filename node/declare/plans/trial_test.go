@@ -35,7 +35,7 @@ func (c slowCanary) Prepare(_ context.Context, s canary.Services, _ map[cluster.
 
 func withAPI(host string) string {
 	return nodetest.Header + "locations: [{name: westus2, gateways: [{name: w, addresses: [192.0.2.10]}]}]\n" +
-		"edition: 2\napis: [{name: all, path: /, backend: b, subscriptionRequired: false}]\n" +
+		"apis: [{name: all, path: /, backend: b, subscriptionRequired: false}]\n" +
 		"backends: [{name: b, url: 'http://" + host + "', credentials: {header: {x-key: [{secret: key}]}}}]\n"
 }
 

@@ -79,8 +79,7 @@ func TestRelayCheck(t *testing.T) {
 }
 
 func TestOtherLocationsRefuseToDisableAGatewayThatCannotRelay(t *testing.T) {
-	l, peers := nodetest.Live(t, "edition: 2\n"+twoLocations), &fakeRelays{}
-	edition1 := nodetest.Live(t, twoLocations)
+	l, peers := nodetest.Live(t, twoLocations), &fakeRelays{}
 	monitor := &Monitor{Check: newCheck(t, "westus2", peers), Node: "us-2", Problems: &problems.List{}}
 	elsewhere := newCheck(t, "westeurope", peers)
 	for _, step := range []struct {
@@ -108,7 +107,6 @@ func TestOtherLocationsRefuseToDisableAGatewayThatCannotRelay(t *testing.T) {
 		}
 		peers.reports["us-2"] = report
 		wantRefusal(t, step.what, elsewhere.Relayable(t.Context(), l, "westus2"), step.refused)
-		wantRefusal(t, step.what+", edition 1", elsewhere.Relayable(t.Context(), edition1, "westus2"), false)
 		wantRefusal(t, step.what+", another location", monitor.Check.Relayable(t.Context(), l, "eastus"), false)
 	}
 }

@@ -34,7 +34,7 @@ func TestEachMoveHasItsOwnDiskTest(t *testing.T) {
 
 func TestMoveThatIsDueAgainIsTestedAgain(t *testing.T) {
 	s := settled(t, 1, 1, 0)
-	s.eachView(protect)
+	s.eachView(manualFailback)
 	s.setDisks(bad, "a")
 	s.set(0, Disabled)
 	s.expect(maxDiskTest+2*time.Second, "a", "a")
@@ -49,7 +49,7 @@ func TestMoveThatIsDueAgainIsTestedAgain(t *testing.T) {
 
 func TestFailedDiskTestIsReportedWithoutGaps(t *testing.T) {
 	s := settled(t, 1, 1, 0)
-	s.eachView(protect)
+	s.eachView(manualFailback)
 	s.setDisks(bad, "a")
 	s.set(0, Disabled)
 	s.run(maxDiskTest + 2*time.Second)
@@ -63,7 +63,7 @@ func TestFailedDiskTestIsReportedWithoutGaps(t *testing.T) {
 func TestLostNodeDoesNotFailTheDiskTest(t *testing.T) {
 	for lost, layout := range map[NodeID][]int{"c0": {1, 1, 0}, "b1": {1, 2}} {
 		s := settled(t, layout...)
-		s.eachView(protect)
+		s.eachView(manualFailback)
 		s.node(lost).election = nil
 		if failed, _ := s.testDisks("a0", Move{"b", CauseSwitchover}); failed != "" {
 			t.Errorf("without %s: %q failed", lost, failed)
@@ -73,7 +73,7 @@ func TestLostNodeDoesNotFailTheDiskTest(t *testing.T) {
 
 func TestSlowDiskPassesTheTest(t *testing.T) {
 	s := settled(t, 1, 1, 0)
-	s.eachView(protect)
+	s.eachView(manualFailback)
 	s.setDisks(bad, "")
 	s.set(0, Disabled)
 	s.expect(maxDiskTest-time.Second, "a", "a")
@@ -84,7 +84,7 @@ func TestSlowDiskPassesTheTest(t *testing.T) {
 func TestActivationNeedsOnlyTheDisksOfItsLocation(t *testing.T) {
 	for disk, want := range map[simDisk]Locations{good: "", bad: "b c"} {
 		s := settled(t, 1, 1, 0)
-		s.eachView(protect)
+		s.eachView(manualFailback)
 		s.stop("a")
 		s.node("b0").disk, s.node("c0").disk = disk, bad
 		if failed, _ := s.testDisks("b0", Move{"b", CauseForced}); failed != want {
@@ -96,7 +96,7 @@ func TestActivationNeedsOnlyTheDisksOfItsLocation(t *testing.T) {
 func TestStandbyWaitsWhileTheActiveLocationWouldResumeAlone(t *testing.T) {
 	for _, repaired := range []bool{false, true} {
 		s := settled(t, 1, 1)
-		s.eachView(protect)
+		s.eachView(manualFailback)
 		restore := s.stop("b")
 		s.expect(time.Minute, "a", "a")
 		s.node("a0").disk = bad
@@ -126,7 +126,7 @@ func TestStandbyWaitsWhileTheActiveLocationWouldResumeAlone(t *testing.T) {
 
 func TestRemovedLocationCannotResumeAlone(t *testing.T) {
 	s := settled(t, 1, 1)
-	s.eachView(protect)
+	s.eachView(manualFailback)
 	restore := s.stop("b")
 	s.run(time.Minute)
 	s.node("a0").disk = bad

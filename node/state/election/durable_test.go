@@ -8,13 +8,11 @@ import (
 	"meridian/routing"
 )
 
-func protect(v *View) { v.Protective, v.ManualFailback = true, true }
-
 func inEachProtectedLayout(t *testing.T, test func(*sim)) {
 	for _, layout := range [][]int{{1, 1}, {2, 2}, {1, 1, 0}, {2, 3, 0}, {1, 1, 1, 0, 0}} {
 		t.Run(fmt.Sprint(layout), func(t *testing.T) {
 			s := settled(t, layout...)
-			s.eachView(protect)
+			s.eachView(manualFailback)
 			test(s)
 		})
 	}
@@ -140,7 +138,7 @@ func TestPartitionWithBadDisksDeposesNobody(t *testing.T) {
 func TestReturningLocationIsNotDeposedWithItsOwnDisk(t *testing.T) {
 	for fitness, want := range map[Fitness]string{Fit: "a", Failed: "b"} {
 		s := settled(t, 1, 1, 0)
-		s.eachView(protect)
+		s.eachView(manualFailback)
 		s.node("c0").disk = bad
 		s.isolate("a")
 		s.set(0, Failed)
@@ -157,7 +155,7 @@ func TestReturningLocationIsNotDeposedWithItsOwnDisk(t *testing.T) {
 // If b1 could forget the failover, a would resume after hearing only from b1.
 func TestTwoLocationsNeedEveryRunningStandbyNode(t *testing.T) {
 	s := settled(t, 1, 2)
-	s.eachView(protect)
+	s.eachView(manualFailback)
 	s.node("b1").disk = bad
 	s.stop("a")
 	s.set(0, Failed)
@@ -178,12 +176,11 @@ func TestFirstStartWithBadDisks(t *testing.T) {
 
 func TestOnlyProtectedProfilesWaitForDisks(t *testing.T) {
 	for name, change := range map[string]func(*View){
-		"edition 1":          func(v *View) { v.Protective = false },
 		"automatic failback": func(v *View) { v.ManualFailback = false },
 		"no gateways in b":   func(v *View) { v.Candidates[1].Gateways = false },
 	} {
 		s := settled(t, 1, 1, 0)
-		s.eachView(protect)
+		s.eachView(manualFailback)
 		s.eachView(change)
 		s.setDisks(bad, "")
 		s.stop("a")
@@ -195,7 +192,7 @@ func TestOnlyProtectedProfilesWaitForDisks(t *testing.T) {
 	}
 }
 
-// In edition 1, nothing else keeps a witness from confirming b, forgetting that in a restart, and confirming a.
+// With automatic failback, nothing else keeps a witness from confirming b, forgetting that in a restart, and confirming a.
 func TestMoveIsNotConfirmedDuringItsSave(t *testing.T) {
 	s := settled(t, 1, 1, 0)
 	s.node("c0").disk = slow
@@ -212,7 +209,7 @@ func TestReplacedLocationNeverServesAgain(t *testing.T) {
 		for seed := range uint64(*seeds) {
 			t.Run(fmt.Sprint(layout, seed), func(t *testing.T) {
 				s := newSim(t, seed, layout...)
-				s.eachView(protect)
+				s.eachView(manualFailback)
 				s.expect(moment, "a", "a")
 				replaced := false
 				for range 25 {
@@ -261,7 +258,7 @@ func (s *sim) randomDiskOrOutage() {
 
 func TestTwoLocationsNeedADiskWithoutTheStandbysVoter(t *testing.T) {
 	s := settled(t, 1, 2)
-	s.eachView(protect)
+	s.eachView(manualFailback)
 	s.node("b0").election, s.node("b1").Voter, s.node("b1").disk = nil, false, bad
 	s.run(time.Minute)
 	s.set(0, Disabled)

@@ -9,7 +9,7 @@ import (
 	"meridian/routing"
 )
 
-func manualFailback(v *View) { v.ManualFailback, v.Protective = true, true }
+func manualFailback(v *View) { v.ManualFailback = true }
 
 func TestDeposedLocationWaitsForAnOperator(t *testing.T) {
 	longtest.Mark(t)

@@ -302,8 +302,8 @@ func TestRestartWithTwoLocations(t *testing.T) {
 				s.expect(time.Minute, "a", "a")
 			}
 		},
-		"edition 1 does not wait": func(s *sim) {
-			s.eachView(func(v *View) { v.Protective = false })
+		"automatic failback does not wait": func(s *sim) {
+			s.eachView(func(v *View) { v.ManualFailback = false })
 			s.stop("b")
 			s.stop("a")()
 			s.messages = nil

@@ -13,7 +13,6 @@ import (
 func TestBackendsThatLeadToGatewaysKeepTheirHost(t *testing.T) {
 	s := compiled(t, severalServices+`
   - {name: servers, trafficRoutingMethod: Priority, endpoints: [{name: a, target: 203.0.113.3}]}
-edition: 2
 backends:
   - {name: gateways, url: "http://plain.gtm.test"}
   - {name: servers, url: "http://servers.gtm.test"}
