@@ -84,17 +84,17 @@ func expect(t *testing.T, got api.Headroom, result string, load float64) {
 }
 
 func TestLoss(t *testing.T) {
-	const residency = `trafficRoutingMethod: Geographic, geographic: residency, steering: apply, endpoints: [{name: j, location: japaneast, geoMapping: [WORLD]},
+	const residency = `trafficRoutingMethod: Geographic, geographic: residency, endpoints: [{name: j, location: japaneast, geoMapping: [WORLD]},
       {name: e, location: westeurope, geoMapping: [GEO-EU], priority: 1}, `
 	for name, c := range map[string]struct {
 		profile, result string
 		load            float64
 	}{
-		"observe":          {endpoints, api.HeadroomOverloaded, 143},
-		"apply":            {"steering: apply, " + endpoints, api.HeadroomAbsorbed, 90},
-		"own health check": {"monitorConfig: {path: /shop}, " + endpoints, api.HeadroomOverloaded, 143},
-		"standby":          {"trafficRoutingMethod: Priority, steering: apply, " + endpoints, api.HeadroomOverloaded, 143},
-		"steer to standby": {"trafficRoutingMethod: Priority, steering: apply, steerToStandby: true, " + endpoints, api.HeadroomAbsorbed, 90},
+		"observe":          {"steering: observe, " + endpoints, api.HeadroomOverloaded, 143},
+		"apply":            {endpoints, api.HeadroomAbsorbed, 90},
+		"own health check": {"monitorConfig: {path: /shop}, " + endpoints, api.HeadroomAbsorbed, 90},
+		"standby":          {"trafficRoutingMethod: Priority, " + endpoints, api.HeadroomOverloaded, 143},
+		"steer to standby": {"trafficRoutingMethod: Priority, steerToStandby: true, " + endpoints, api.HeadroomAbsorbed, 90},
 		"residency":        {residency + "{name: u, location: uksouth, geoMapping: [GEO-EU], priority: 2}]", api.HeadroomOverloaded, 143},
 		"unknown clients":  {strings.Replace(residency, "GEO-EU", "VA", 1) + "{name: u, location: uksouth, geoMapping: [US]}]", api.HeadroomStranded, 71},
 		"no alternative":   {residency + "{name: u, location: uksouth, geoMapping: [US]}]", api.HeadroomStranded, 71},
@@ -108,7 +108,7 @@ func TestLoss(t *testing.T) {
 }
 
 func TestLossWhileSteeringIsStopped(t *testing.T) {
-	const shop = "  - {name: shop, steering: apply, " + endpoints + "}\n"
+	const shop = "  - {name: shop, " + endpoints + "}\n"
 	x := open(t, nodetest.New(t), shop)
 	expect(t, x.serve(arrivals("shop", 10, 10, 10)), api.HeadroomAbsorbed, 90)
 	x.live = nodetest.Live(t, threeLocations+shop, nodetest.SteeringStop("profileSteering/shop"))
@@ -123,7 +123,7 @@ func TestReportedRates(t *testing.T) {
 	for i := range all {
 		all[i].Report.Rate = new(10.0)
 	}
-	x := open(t, nodetest.New(t), "  - {name: shop, steering: apply, "+endpoints+"}\n")
+	x := open(t, nodetest.New(t), "  - {name: shop, "+endpoints+"}\n")
 	expect(t, x.serve(all), api.HeadroomOverloaded, 143)
 
 	typo := arrivals("shop", 0, 0, 0)
@@ -166,7 +166,7 @@ func TestPeakSurvivesFailoverAndRestart(t *testing.T) {
 }
 
 func TestSimulationAgreesWithDrill(t *testing.T) {
-	x := open(t, nodetest.New(t), "")
+	x := open(t, nodetest.New(t), "profileDefaults: {steering: observe}\n")
 	x.serve(arrivals("contoso", 20, 10, 10))
 	after, _ := x.opts.After(t.Context(), x.live, api.Scenario{Down: []string{"westeurope"}})
 	s := x.Steering(t.Context(), x.live, x.live.Generation, after)
@@ -186,7 +186,7 @@ func TestManyServices(t *testing.T) {
 	var profiles strings.Builder
 	var all []steering.Measurement
 	for i := range 500 {
-		fmt.Fprintf(&profiles, "  - {name: s%d, %s}\n", i, endpoints)
+		fmt.Fprintf(&profiles, "  - {name: s%d, steering: observe, %s}\n", i, endpoints)
 		all = append(all, arrivals(fmt.Sprint("s", i), 0.02, 0.02, 0.02)...)
 	}
 	x := open(t, nodetest.New(t), profiles.String())

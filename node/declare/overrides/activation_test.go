@@ -25,6 +25,7 @@ func openSingleActive(t *testing.T) *Overrides {
 	t.Helper()
 	o := openWith(t, nodetest.New(t), nodetest.SingleActive, nil)
 	o.opts.IsActive = func(routing.ProfileName, routing.LocationName) bool { return true }
+	o.opts.CheckDisks = func(context.Context, *snapshot.Live) error { return nil }
 	return o
 }
 
@@ -38,8 +39,7 @@ func activate(profile, location string) []api.Switch {
 
 func TestChangeIsRefusedIfItsMoveCannotBeSaved(t *testing.T) {
 	errDisks := errors.New("bad disks")
-	o := openWith(t, nodetest.New(t), nodetest.SingleActive, nil)
-	o.opts.IsActive = func(routing.ProfileName, routing.LocationName) bool { return true }
+	o := openSingleActive(t)
 	o.opts.CheckDisks = func(_ context.Context, next *snapshot.Live) error {
 		v := next.ElectionView(next.SingleActiveProfiles()[0])
 		if v.Forced != "westeurope" && v.Candidates[0].Fitness != election.Disabled {

@@ -53,7 +53,7 @@ func newNode(t *testing.T, dir string, edit func(*Options)) *testNode {
 		Node: nodetest.Name, File: filepath.Join(dir, "service.yaml"), Source: "file",
 		Compiler: nodetest.Compiler(), Heads: f.Heads, Held: f.Overrides.Held, State: f.State, Group: f.Group,
 		Logger: f.Logger, Registerer: f.Registry, Event: f.Event, Timeline: func(api.Event) {},
-		Publisher: p, Members: f.Members, RPC: f.Members, DNSSEC: &fakeDNSSEC{},
+		Publisher: p, Members: f.Members, RPC: f.Members, DNSSEC: &fakeDNSSEC{}, Overrides: warningOverrides{},
 		Serve: func(g *snapshot.Generation, durable bool, rejected string) { p.Apply(g, durable, rejected, nil) },
 		CheckProbes: func(context.Context, *snapshot.Generation, *snapshot.Generation, bool) []safety.Violation {
 			return nil

@@ -82,7 +82,7 @@ func TestHeldRemovalIsRetriedLaterAndDelaysNoOther(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
 		start, attempts, withBackends := time.Now(), 0, map[routing.LocationName]bool{}
 		n := startNode(t, t.TempDir(), threeLocations, func(o *Options) {
-			o.Source, o.Overrides = "api", warningOverrides{}
+			o.Source = "api"
 			o.SafeToRemove = func(_ context.Context, _ *snapshot.Live, name routing.LocationName, backends bool) bool {
 				withBackends[name] = backends
 				return name == "westeurope" || time.Since(start) > time.Minute

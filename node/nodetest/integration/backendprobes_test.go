@@ -80,7 +80,7 @@ func TestWrongProbeIsACauseOfItsOwn(t *testing.T) {
 	t.Cleanup(app.Close)
 	s := startGatewayNode(t, newNodeDir(t, head+`
 locations: [{name: West US 2, primary: true}]
-backends: [{name: app, url: "`+app.URL+`", probe: {}}]
+backends: [{name: app, url: "`+app.URL+`", probe: {path: /health}}]
 apis: [{name: a, path: /, backend: app}]
 `), allowLoopback, nil)
 	slow := waittest.Poller{Timeout: 3 * patience, Interval: 100 * time.Millisecond} // the warning takes about 10 s

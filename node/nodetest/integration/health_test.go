@@ -291,8 +291,8 @@ func TestInitialWait(t *testing.T) {
 	wait(t, "the verdict", func() bool { return addrs(t, n, "waits.gtm.test.") == "127.0.0.1" })
 }
 
-// TestDeadPrimary checks that with the default monitor, a dead first endpoint ranks behind a live
-// one after the first probes, long before it is marked down.
+// TestDeadPrimary checks that a dead first endpoint ranks behind a live one after the first probes,
+// before it is marked down. Without fast probes, that state lasts long enough to be seen.
 func TestDeadPrimary(t *testing.T) {
 	t.Parallel()
 	alive := newTarget(t, "127.0.0.2")
@@ -300,11 +300,11 @@ func TestDeadPrimary(t *testing.T) {
 profiles:
   - name: shop
     trafficRoutingMethod: Priority
-    monitorConfig: {protocol: TCP, port: `+alive.port()+`}
+    monitorConfig: {protocol: TCP, port: `+alive.port()+`, fastInterval: off}
     endpoints: [{name: dead, target: 127.0.0.99}, {name: alive, target: 127.0.0.2}]
   - name: dark
     trafficRoutingMethod: Priority
-    monitorConfig: {protocol: TCP, port: `+alive.port()+`}
+    monitorConfig: {protocol: TCP, port: `+alive.port()+`, fastInterval: off}
     endpoints: [{name: first, target: 127.0.0.98}, {name: second, target: 127.0.0.99}]
 `).start(t, nil)
 	wait(t, "the living one is answered", func() bool { return addrs(t, n, "shop.gtm.test.") == "127.0.0.2" })

@@ -202,7 +202,7 @@ func testSafetyChecks(t *testing.T, c *regionSet) {
 	two := strings.NewReplacer("name: Japan East,", "name: Japan East, disableGateway: true,", "minEnabledLocations: 1", "minEnabledLocations: 2").Replace(threePlaces)
 	_, err := writer.Node.Declare.Plans.Editor.PutPlan(t.Context(), api.Bundle{Document: two}, "", terms)
 	wantRefusal(t, "fewer than the minimum", err, api.Conflict, catalogue.CheckMinEnabled)
-	terms.Bypass = []string{catalogue.CheckShift, catalogue.CheckMinEnabled}
+	terms.Bypass = []string{catalogue.CheckShift, catalogue.CheckMinEnabled, catalogue.CheckExclusion}
 	if _, err = writer.Node.Declare.Plans.Editor.PutPlan(t.Context(), api.Bundle{Document: two}, "", terms); err != nil {
 		t.Errorf("bypassed: got %v", err)
 	}

@@ -117,7 +117,7 @@ locations: [{name: West US 2, primary: true}]
 backends:` + azureBackend("test1", good.URL) + azureBackend("test2", bad.URL) + `
   - {name: test-pool, type: Pool, pool: {services: [{id: /backends/test1, priority: 1, weight: 50}, {id: test2, priority: 1, weight: 50}]}}
 apis:
-  - {name: test, path: /suffix, backend: test-pool}
+  - {name: test, path: /suffix, backend: test-pool, secondAttempt: false} # clients see the failures that trip the breaker
 `
 }
 

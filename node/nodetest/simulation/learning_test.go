@@ -46,8 +46,10 @@ func simulateLearning(t *testing.T, mode string, steps func(learningCluster)) {
 	})
 }
 
+// learningDocument turns steering off, because clients would otherwise return gradually after a partition.
 func (s learningCluster) learningDocument(number int, mode string) string {
-	return s.document(number) + "geo: {learn: " + mode + ", explorationPercent: 0, learnInterval: 2s}\n"
+	return s.document(number) + "profileDefaults: {steering: observe}\n" +
+		"geo: {learn: " + mode + ", explorationPercent: 0, learnInterval: 2s}\n"
 }
 
 // post reports at a node that one location is by far the fastest for a network.

@@ -90,8 +90,18 @@ func (r *failingRig) edit(pairs ...string) {
 	r.check(os.WriteFile(filepath.Join(r.dir, "service.yaml"), []byte(text), 0o600))
 }
 
-func (r *failingRig) certify(name string) {
-	cert := r.ca.Issue(name, func(c *x509.Certificate) {
+// force is like edit, for a change that the probes would hold.
+func (r *failingRig) force(pairs ...string) {
+	r.edit(pairs...)
+	bundle := api.Bundle{Document: strings.NewReplacer(pairs...).Replace(failingDocument)}
+	options := api.ChangeOptions{By: "alice", Reason: "test", Bypass: []string{catalogue.CheckProbes}}
+	_, err := r.node.Declare.Plans.Editor.PutPlan(r.t.Context(), bundle, "", options)
+	r.check(err)
+}
+
+func (r *failingRig) certify(ca *certtest.Cert) {
+	const name = "www.gtm.test"
+	cert := ca.Issue(name, func(c *x509.Certificate) {
 		c.DNSNames, c.ExtKeyUsage, c.NotAfter = []string{name}, nil, time.Now().AddDate(1, 0, 0)
 	})
 	r.check(os.WriteFile(filepath.Join(r.dir, "tls.pem"), cert.Bundle(), 0o600))
@@ -99,7 +109,7 @@ func (r *failingRig) certify(name string) {
 
 func (r *failingRig) repair() {
 	r.edit()
-	r.certify("www.gtm.test")
+	r.certify(r.ca)
 	r.status.Store(http.StatusOK)
 }
 
@@ -171,8 +181,8 @@ func TestFailingServiceRaisesOneAlert(t *testing.T) {
 			r.request(8)
 			r.edit("name: default", "name: all")
 		}},
-		"port":        {func(r *failingRig) { r.edit(":9000", ":9001") }, "run: meridian plan rollback 1."},
-		"certificate": {func(r *failingRig) { r.certify("other.test") }, "tls.pem was replaced on us"},
+		"port":        {func(r *failingRig) { r.force(":9000", ":9001") }, "run: meridian plan rollback 1."},
+		"certificate": {func(r *failingRig) { r.certify(certtest.NewCA(r.t, "other")) }, "tls.pem was replaced on us"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if tt.change == "" {
