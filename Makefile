@@ -291,4 +291,4 @@ need-bench: need-go
 	@.ci/missing bench
 
 need-npm: need-go
-	@command -v npm >/dev/null || { echo 'generate: npm is missing: the location tables are made from npm packages'; exit 1; }
+	@command -v npm >/dev/null || { echo 'generate: npm is missing: the location table is made from an npm package'; exit 1; }

@@ -109,8 +109,8 @@ type Admin struct {
 // KeyPair names the PEM files of a certificate and of its private key.
 type KeyPair struct{ Certificate, Key string }
 
-// Geo selects the built-in location table and lists the mmdb files that are
-// merged over it; later ones take precedence.
+// Geo lists the mmdb files that are merged over the built-in location table;
+// later ones take precedence.
 type Geo struct {
 	Databases []string
 }

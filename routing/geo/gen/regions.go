@@ -104,7 +104,7 @@ func isDirectAssignment(start uint64) bool {
 func convertRegions(databases []*maxminddb.Reader) (*table, error) {
 	cells := cellList{ids: make(map[rtt.Area]uint16)}
 	ipv4, ipv6 := newBlockMerger(rtt.NetworkBitsIPv4), newBlockMerger(rtt.NetworkBitsIPv6)
-	err := readNetworks(databases, cells.locate, func(p netip.Prefix, at position) {
+	err := readNetworks(databases, &cells, func(p netip.Prefix, at position) {
 		family := ipv6
 		if p.Addr().Is4() {
 			family = ipv4

@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"time"
 
 	"github.com/oschwald/maxminddb-golang/v2"
 
@@ -67,7 +66,7 @@ func (s *source) generate(dir string) ([]byte, error) {
 		if err != nil {
 			return nil, fmt.Errorf("opening %s: %w", path, err)
 		}
-		header.Built = time.Unix(int64(db.Metadata.BuildEpoch), 0).UTC()
+		header.Built = db.Metadata.BuildTime().UTC()
 		databases = append(databases, db)
 	}
 	t, err := convertRegions(databases)
@@ -85,24 +84,24 @@ type record struct {
 	Longitude float64 `maxminddb:"longitude"`
 }
 
-// readNetworks calls add for each network of the databases, in order, with the
-// result of parse for its record. Each distinct record is parsed once.
-func readNetworks[T any](databases []*maxminddb.Reader, parse func(record) T, add func(netip.Prefix, T)) error {
+// readNetworks calls add for each network of the databases, in order, with its position in cells.
+// Each distinct record is decoded once.
+func readNetworks(databases []*maxminddb.Reader, cells *cellList, add func(netip.Prefix, position)) error {
 	for _, db := range databases {
-		parsed := make(map[uintptr]T)
+		positions := make(map[uintptr]position)
 		for network := range db.Networks() {
-			v, ok := parsed[network.Offset()]
+			at, ok := positions[network.Offset()]
 			if !ok || network.Err() != nil {
 				var r record
 				if err := network.Decode(&r); err != nil {
 					return fmt.Errorf("reading %s: %w", network.Prefix(), err)
 				}
-				v = parse(r)
-				parsed[network.Offset()] = v
+				at = cells.locate(r)
+				positions[network.Offset()] = at
 			}
 			// The table format cannot represent IPv6 networks smaller than a /64.
 			if network.Prefix().Bits() <= 64 {
-				add(network.Prefix(), v)
+				add(network.Prefix(), at)
 			}
 		}
 	}

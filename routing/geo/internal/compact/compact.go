@@ -74,11 +74,11 @@ func ParseHeader(file []byte) (h Header, err error) {
 }
 
 // Decode parses the output of Encode. The result shares memory with file, which must not change.
-// Only the checksum is verified, because the files are embedded in the program and so are trusted.
+// Only the checksum is verified, because the file is embedded in the program and so is trusted.
 func Decode(file []byte) (*Table, error) {
 	end := len(file) - crc32.Size
 	if end < len(magic) || crc32.ChecksumIEEE(file[:end]) != binary.BigEndian.Uint32(file[end:]) {
-		return nil, errors.New("reading a built-in location table: wrong checksum")
+		return nil, errors.New("reading the built-in location table: wrong checksum")
 	}
 	_, rest, _ := bytes.Cut(file[len(magic):end], []byte("\n")) // skips the header
 	t := &Table{}
@@ -96,7 +96,7 @@ func Decode(file []byte) (*Table, error) {
 func readLine(b []byte, v any) ([]byte, error) {
 	line, rest, _ := bytes.Cut(b, []byte("\n"))
 	if err := json.Unmarshal(line, v); err != nil {
-		return nil, fmt.Errorf("reading a built-in location table: %w", err)
+		return nil, fmt.Errorf("reading the built-in location table: %w", err)
 	}
 	return rest, nil
 }

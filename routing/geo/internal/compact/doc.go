@@ -1,4 +1,4 @@
-// Package compact is the file format of the client location tables that are
+// Package compact is the file format of the client location table that is
 // built into the program.
 //
 // A file consists of:
