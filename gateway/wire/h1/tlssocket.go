@@ -13,7 +13,7 @@ import (
 // optional, and makes requests cheaper. The result can also be used without a Transport.
 func TLSSocket(c net.Conn) net.Conn {
 	tcp, ok := c.(*net.TCPConn)
-	if !ok || !rawio.Supported {
+	if !ok {
 		return c
 	}
 	return &tlsSocket{TCPConn: tcp, stream: rawio.Stream(tcp)}

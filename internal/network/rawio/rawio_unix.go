@@ -4,9 +4,6 @@ package rawio
 
 import "syscall"
 
-// Supported reports whether this package works on this system.
-const Supported = true
-
 // Read reads from a stream socket. done is false if there is no data yet. At the end of
 // the stream, n is 0 and done is true.
 func Read(fd uintptr, p []byte) (n int, done bool, err error) {

@@ -13,7 +13,7 @@ import (
 // deadlines and errors. If c is not a TCP connection, it returns c.
 func Stream(c net.Conn) io.ReadWriter {
 	tcp, ok := c.(*net.TCPConn)
-	if !ok || !Supported {
+	if !ok {
 		return c
 	}
 	raw, err := tcp.SyscallConn()
