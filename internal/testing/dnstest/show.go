@@ -99,44 +99,18 @@ func option(o dns.EDNS0) string {
 
 // Option returns the raw data of the first EDNS option with the given code.
 func Option(reply []byte, code uint16) (data []byte, ok bool) {
-	for _, o := range Options(reply) {
-		if o.Code == code {
-			return o.Data, true
+	if new(dns.Msg).Unpack(reply) != nil {
+		return nil, false
+	}
+	rest, _ := afterOPT(reply) // without an OPT record, there are no options
+	for len(rest) >= 4 {
+		end := 4 + int(binary.BigEndian.Uint16(rest[2:])) // Unpack has checked the lengths
+		if binary.BigEndian.Uint16(rest) == code {
+			return rest[4:end], true
 		}
+		rest = rest[end:]
 	}
 	return nil, false
-}
-
-// RawOption is an option of an OPT record.
-type RawOption struct {
-	Code uint16
-	Data []byte
-}
-
-// Options returns the options of the OPT record at the end of a reply.
-func Options(reply []byte) []RawOption {
-	var m dns.Msg
-	if m.Unpack(reply) != nil {
-		return nil
-	}
-	opt := m.IsEdns0()
-	if opt == nil {
-		return nil
-	}
-	rest, err := afterOPT(reply)
-	if err != nil {
-		return nil
-	}
-	var out []RawOption
-	for len(rest) >= 4 {
-		size := int(binary.BigEndian.Uint16(rest[2:]))
-		if size > len(rest)-4 {
-			return nil
-		}
-		out = append(out, RawOption{binary.BigEndian.Uint16(rest), rest[4 : 4+size]})
-		rest = rest[4+size:]
-	}
-	return out
 }
 
 // afterOPT returns the data of the OPT record, which must be the last record of
