@@ -68,7 +68,8 @@ func TestProblemsAreComplete(t *testing.T) {
 func TestFaultsAreFailuresThatARecoveryEnds(t *testing.T) {
 	for _, e := range Events() {
 		for _, end := range Events() {
-			if e.Ends(end.Kind) && (e.Type != Failure || end.Type != Recovery || e.Series != end.Series) {
+			ends := slices.Contains(e.EndedBy[:], end.Kind)
+			if ends && (e.Type != Failure || end.Type != Recovery || e.Series != end.Series) {
 				t.Errorf("%+v ends %+v, want a recovery to end a failure of the same series", end, e)
 			}
 		}
@@ -79,7 +80,7 @@ func TestUnknownNames(t *testing.T) {
 	if p := ProblemOf("from_a_newer_node"); p.Scope != AnyNode || p.PlainAdvice() != "" {
 		t.Errorf("got %+v, want neutral properties", p)
 	}
-	if e := EventOf("from_a_newer_node"); e.Type != Other || e.IsFault() || e.Ends("") {
+	if e := EventOf("from_a_newer_node"); e.Type != Other || e.IsFault() || e.EndedBy != [2]string{} {
 		t.Errorf("got %+v, want neutral properties", e)
 	}
 }

@@ -1,7 +1,5 @@
 package catalogue
 
-import "slices"
-
 // The kinds of event that are not also the code of a problem. Scripts rely on them, so a released
 // one never changes.
 const (
@@ -75,9 +73,6 @@ type Event struct {
 	// MovesClients is true if such a fault changes DNS answers.
 	MovesClients bool
 }
-
-// Ends reports whether an event of some kind ends the fault that e begins.
-func (e Event) Ends(kind string) bool { return kind != "" && slices.Contains(e.EndedBy[:], kind) }
 
 // IsFault reports whether the event begins a fault.
 func (e Event) IsFault() bool { return e.EndedBy[0] != "" }
