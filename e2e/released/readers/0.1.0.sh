@@ -1,6 +1,7 @@
 # shellcheck shell=bash disable=SC2154,SC2034
 # The kinds of state that 0.1.0 stored. Each function in $readers writes files into the folder that it is given.
-readers=(values)
+# values reads the running drill, so it comes first. The others send requests that are rejected, which can abort it.
+readers=(values sticky_sessions)
 said='settings:settings[].{property:property,plan:plan,said:layers[].{layer:layer,value:value,by:by,reason:reason,at:at,id:id,node:node}}'
 
 values() {
@@ -33,11 +34,6 @@ values() {
     done; done
     ask westus2-1 resolve flat --query 'answers[].data'
   } > "$out/addresses.txt"
-  { # clients that a pool ties to a member, by cookies that were given out before
-    while read -r n c; do
-      curl -s -m 5 -o "$out/body" -w '%{http_code} ' -H "Cookie: stick=$c" "http://$n:8080/sticky"; head -c 6 "$out/body" | tr -d '\n'; echo
-    done < "$nodes/sessions.txt"; rm -f "$out/body"
-  } > "$out/sessions.txt"
   { # a token that was made before opens the admin API over TCP, none and a wrong one do not
     for c in "$(cat "$nodes/watcher.token")" wrong; do
       for n in 127.77.0.1 127.77.0.2 127.77.0.3; do curl -s -m 5 -o /dev/null -w '%{http_code}\n' -H "Authorization: Bearer $c" "http://$n:8053/v1/status"; done
@@ -62,6 +58,15 @@ values() {
     left shop/c "$(ask westus2-1 endpoint show shop/c --query 'settings[].intent.until | [0]')"
     left freeze "$(ask westus2-1 freeze --query 'intent.until')"
   } > "$out/left.txt"
+}
+
+sticky_sessions() {
+  local out=$1 n c
+  { # clients that a pool ties to a member, by cookies that were given out before
+    while read -r n c; do
+      curl -s -m 5 -o "$out/body" -w '%{http_code} ' -H "Cookie: stick=$c" "http://$n:8080/sticky"; head -c 6 "$out/body" | tr -d '\n'; echo
+    done < "$nodes/sessions.txt"; rm -f "$out/body"
+  } > "$out/sessions.txt"
 }
 
 # left NAME UNTIL prints how many minutes are left
