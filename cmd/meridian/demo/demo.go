@@ -165,7 +165,8 @@ func (d *Demo) Start(ctx context.Context) error {
 	if err := g.Wait(); err != nil {
 		return err
 	}
-	if err := d.findHomes(); err != nil {
+	var err error
+	if d.homes, err = sweep(d.sites[0], sampleClients()); err != nil {
 		return err
 	}
 	lasting, cancel := context.WithCancel(context.Background())
@@ -187,17 +188,6 @@ func (d *Demo) runningSites() []*site {
 		}
 	}
 	return out
-}
-
-// findHomes records the gateway to which each sample client is sent.
-func (d *Demo) findHomes() error {
-	l, err := dial(d.sites[0].dns)
-	if err != nil {
-		return err
-	}
-	defer l.close()
-	d.homes, err = sweep(l, sampleClients())
-	return err
 }
 
 // poll calls holds at the given interval until it returns true or an error, or until

@@ -153,18 +153,13 @@ func checkCountries(t *testing.T, d *Demo) {
 		"JP": "Japan East", "KR": "Japan East", "TW": "Japan East", "CN": "Japan East", "AU": "Japan East", "NZ": "Japan East",
 	}
 	for _, s := range d.sites {
-		l, err := dial(s.dns)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer l.close()
 		for _, c := range sampleClients() {
 			q := question{name: profileName(serviceName), client: c.Net}
-			over, err := l.queryTCP(q)
+			over, err := s.queryOver("tcp", q)
 			if err != nil {
 				t.Fatal(err)
 			}
-			got, err := l.query(q)
+			got, err := s.query(q)
 			if err != nil || placeName(got.first()) != want[c.Code] || got.TTL != 5 || got.Scope < 1 || over.first() != got.first() {
 				t.Errorf("%s at %s: got %s, ttl %d, scope %d, %v, over tcp %s; want %s, ttl 5 and a scope", c.Country, s.Display, placeName(got.first()), got.TTL, got.Scope, err, placeName(over.first()), want[c.Code])
 			}

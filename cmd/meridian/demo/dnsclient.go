@@ -70,57 +70,15 @@ func parseAnswer(reply *dns.Msg) answer {
 // queryTimeout is the timeout of a DNS query.
 const queryTimeout = 2 * time.Second
 
-// dnsClient sends queries to one name server. It is not safe for concurrent use.
-type dnsClient struct {
-	server string // host:port
-	conn   *dns.Conn
-}
+// query sends a query to the site's name server over UDP.
+func (s *site) query(q question) (answer, error) { return s.queryOver("udp", q) }
 
-func dial(server string) (*dnsClient, error) {
-	conn, err := dns.DialTimeout("udp", server, queryTimeout)
+// queryOver is like query for the network udp or tcp.
+func (s *site) queryOver(network string, q question) (answer, error) {
+	c := dns.Client{Net: network, Timeout: queryTimeout}
+	reply, _, err := c.Exchange(q.message(), s.dns)
 	if err != nil {
-		return nil, fmt.Errorf("connecting to name server %s: %w", server, err)
-	}
-	return &dnsClient{server: server, conn: conn}, nil
-}
-
-func (l *dnsClient) close() { l.conn.Close() }
-
-// dialAll connects to the name server of every site.
-func dialAll(sites []*site) (lines []*dnsClient, err error) {
-	for _, s := range sites {
-		l, err := dial(s.dns)
-		if err != nil {
-			closeAll(lines)
-			return nil, err
-		}
-		lines = append(lines, l)
-	}
-	return lines, nil
-}
-
-func closeAll(lines []*dnsClient) {
-	for _, l := range lines {
-		l.close()
-	}
-}
-
-// query sends a query over UDP.
-func (l *dnsClient) query(q question) (answer, error) {
-	c := dns.Client{Timeout: queryTimeout}
-	reply, _, err := c.ExchangeWithConn(q.message(), l.conn)
-	if err != nil {
-		return answer{}, fmt.Errorf("querying %s for %s: %w", l.server, q.name, err)
-	}
-	return parseAnswer(reply), nil
-}
-
-// queryTCP sends a query over a new TCP connection (RFC 7766).
-func (l *dnsClient) queryTCP(q question) (answer, error) {
-	c := dns.Client{Net: "tcp", Timeout: queryTimeout}
-	reply, _, err := c.Exchange(q.message(), l.server)
-	if err != nil {
-		return answer{}, fmt.Errorf("querying %s over TCP: %w", l.server, err)
+		return answer{}, fmt.Errorf("querying %s for %s over %s: %w", s.dns, q.name, network, err)
 	}
 	return parseAnswer(reply), nil
 }
@@ -131,10 +89,10 @@ func profileName(p routing.ProfileName) dnswire.Name {
 }
 
 // sweep returns the gateway address that a name server gives to each client.
-func sweep(l *dnsClient, clients []sampleClient) ([]netip.Addr, error) {
+func sweep(s *site, clients []sampleClient) ([]netip.Addr, error) {
 	out := make([]netip.Addr, len(clients))
 	for i, c := range clients {
-		a, err := l.query(question{name: profileName(serviceName), client: c.Net})
+		a, err := s.query(question{name: profileName(serviceName), client: c.Net})
 		if err != nil {
 			return nil, err
 		}

@@ -86,7 +86,6 @@ func (t *tour) drain(ctx context.Context) (string, error) {
 // DNS.
 func (t *tour) awaitDrillEnd(ctx context.Context, id string, until time.Time) error {
 	watches, err := watchesOf(t.sites, t.clientsOf(t.sites[0].Addr))
-	defer closeWatches(watches)
 	if err != nil {
 		return err
 	}

@@ -37,7 +37,6 @@ func (t *tour) edit(ctx context.Context) error {
 // replace writes the service document and watches the answers for a location's clients.
 func (t *tour) replace(ctx context.Context, p place, document []byte, what string) error {
 	watches, err := watchesOf(t.sites, t.clientsOf(p.Addr))
-	defer closeWatches(watches)
 	if err != nil {
 		return err
 	}

@@ -69,7 +69,6 @@ func (d *Demo) stopOrStart(ctx context.Context, action string, i int, w io.Write
 		f.clients = sampleClients() // clients from other locations may move there too
 	}
 	watches, err := watchesOf(others, f.clients)
-	defer closeWatches(watches)
 	if err != nil {
 		return nil, err
 	}
@@ -122,18 +121,9 @@ func (d *Demo) awaitRejoin(ctx context.Context, f *failover, s, other *site, w i
 // sameAnswers reports whether two servers send all sample clients to the same
 // locations.
 func sameAnswers(a, b *site) (bool, error) {
-	lines, err := dialAll([]*site{a, b})
-	defer closeAll(lines)
-	if err != nil {
-		return false, err
-	}
-	var got [2][]netip.Addr
-	for i, l := range lines {
-		if got[i], err = sweep(l, sampleClients()); err != nil {
-			return false, err
-		}
-	}
-	return slices.Equal(got[0], got[1]), nil
+	first, errA := sweep(a, sampleClients())
+	second, errB := sweep(b, sampleClients())
+	return slices.Equal(first, second), errors.Join(errA, errB)
 }
 
 // others lists the running sites except s.

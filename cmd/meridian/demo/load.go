@@ -242,23 +242,18 @@ func (c queryCounts) minus(before queryCounts) queryCounts {
 
 // newTrickle starts a light DNS load that cycles through all profiles and sample
 // clients.
-func newTrickle(sites []*site) (*traffic[queryCounts], error) {
+func newTrickle(sites []*site) *traffic[queryCounts] {
 	t := newTraffic[queryCounts]()
 	names, clients := profileNames(), sampleClients()
 	for _, s := range sites {
-		l, err := dial(s.dns)
-		if err != nil {
-			t.stop()
-			return nil, err
-		}
 		t.run(trickleEvery, func(i int) func(*queryCounts) {
-			ask := l.query
+			network := "udp"
 			if i%overTCP == 0 {
-				ask = l.queryTCP
+				network = "tcp"
 			}
-			a, err := ask(question{name: profileName(names[i%len(names)]), client: clients[i%len(clients)].Net})
+			a, err := s.queryOver(network, question{name: profileName(names[i%len(names)]), client: clients[i%len(clients)].Net})
 			return func(c *queryCounts) { c.record(a, err) }
-		}, l.close)
+		}, func() {})
 	}
-	return t, nil
+	return t
 }

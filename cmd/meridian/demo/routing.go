@@ -14,11 +14,6 @@ import (
 
 // countries shows the location that each name server returns for each sample country.
 func (t *tour) countries(context.Context) error {
-	lines, err := dialAll(t.sites)
-	defer closeAll(lines)
-	if err != nil {
-		return err
-	}
 	table := tabwriter.NewWriter(t.out, 0, 8, 3, ' ', 0)
 	header := "  client\tcountry"
 	for _, s := range t.sites {
@@ -26,7 +21,7 @@ func (t *tour) countries(context.Context) error {
 	}
 	printLine(table, "%s", header)
 	for _, c := range sampleClients() {
-		if err := t.country(table, lines, c); err != nil {
+		if err := t.country(table, c); err != nil {
 			return err
 		}
 	}
@@ -34,11 +29,11 @@ func (t *tour) countries(context.Context) error {
 }
 
 // country writes the row of one client.
-func (t *tour) country(table io.Writer, lines []*dnsClient, c sampleClient) error {
+func (t *tour) country(table io.Writer, c sampleClient) error {
 	row := fmt.Sprintf("  %s\t%s", c.Net, c.Country)
 	var first netip.Addr
-	for i, l := range lines {
-		a, err := l.query(question{name: profileName(serviceName), client: c.Net})
+	for i, s := range t.sites {
+		a, err := s.query(question{name: profileName(serviceName), client: c.Net})
 		if err != nil {
 			return err
 		}
@@ -56,11 +51,6 @@ func (t *tour) country(table io.Writer, lines []*dnsClient, c sampleClient) erro
 
 // methods shows each profile's answer for clients on three continents.
 func (t *tour) methods(context.Context) error {
-	l, err := dial(t.sites[0].dns)
-	if err != nil {
-		return err
-	}
-	defer l.close()
 	all := sampleClients()
 	asked := []sampleClient{all[0], all[3], all[9], {Country: "office subnet", Net: netip.MustParsePrefix("203.0.113.0/24")}}
 	table := tabwriter.NewWriter(t.out, 0, 8, 3, ' ', 0)
@@ -70,7 +60,7 @@ func (t *tour) methods(context.Context) error {
 	}
 	printLine(table, "%s", header)
 	for _, name := range profileNames() {
-		if err := t.method(table, l, name, asked); err != nil {
+		if err := t.method(table, name, asked); err != nil {
 			return err
 		}
 	}
@@ -78,10 +68,10 @@ func (t *tour) methods(context.Context) error {
 }
 
 // method writes the row of one profile.
-func (t *tour) method(table io.Writer, l *dnsClient, name routing.ProfileName, asked []sampleClient) error {
+func (t *tour) method(table io.Writer, name routing.ProfileName, asked []sampleClient) error {
 	row := "  " + string(name)
 	for _, c := range asked {
-		a, err := l.query(question{name: profileName(name), client: c.Net})
+		a, err := t.sites[0].query(question{name: profileName(name), client: c.Net})
 		if err != nil {
 			return err
 		}
@@ -112,12 +102,7 @@ const (
 // shares queries the weighted profile from many client networks, and compares the
 // distribution with the weights.
 func (t *tour) shares(context.Context) error {
-	lines, err := dialAll(t.sites)
-	defer closeAll(lines)
-	if err != nil {
-		return err
-	}
-	got, err := countShares(lines)
+	got, err := countShares(t.sites)
 	if errors.Is(err, errDiffer) {
 		t.fail(err)
 		return nil
@@ -132,11 +117,11 @@ func (t *tour) shares(context.Context) error {
 }
 
 // countShares counts the networks that get each address.
-func countShares(lines []*dnsClient) (map[netip.Addr]int, error) {
+func countShares(servers []*site) (map[netip.Addr]int, error) {
 	got := map[netip.Addr]int{}
 	for i := range sampledNetworks {
 		network := netip.PrefixFrom(netip.AddrFrom4([4]byte{byte(20 + i/256), byte(i), 7, 0}), 24)
-		a, err := sameEverywhere(lines, question{name: profileName("weighted"), client: network})
+		a, err := sameEverywhere(servers, question{name: profileName("weighted"), client: network})
 		if err != nil {
 			return nil, err
 		}
@@ -157,10 +142,10 @@ var errDiffer = errors.New("the name servers disagree")
 
 // sameEverywhere returns the address in the answer, and fails unless all servers return
 // the same one.
-func sameEverywhere(servers []*dnsClient, q question) (netip.Addr, error) {
+func sameEverywhere(servers []*site, q question) (netip.Addr, error) {
 	var first netip.Addr
-	for i, l := range servers {
-		a, err := l.query(q)
+	for i, s := range servers {
+		a, err := s.query(q)
 		if err != nil {
 			return first, err
 		}

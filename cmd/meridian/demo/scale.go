@@ -36,15 +36,10 @@ func (d *Demo) scale(ctx context.Context, s *site, w io.Writer) error {
 	if !s.node.alive() || len(clients) == 0 {
 		return fmt.Errorf("no clients are being sent to %s; start its node with \"meridian demo start %s\"", s.Display, s.ID)
 	}
-	l, err := dial(s.dns)
-	if err != nil {
-		return err
-	}
-	defer l.close()
-	f := &cachingResolver{site: s, client: clients[0], dns: l}
+	f := &cachingResolver{site: s, client: clients[0]}
 	start, calm, rush := time.Now(), f.send(calmEvery), f.send(rushEvery)
 	printLine(w, "  %s  %d requests per second from clients in %s", clock(start), loadClients*time.Second/rushEvery, clients[0].Country)
-	err = d.awaitUnits(ctx, f, maxUnits, w)
+	err := d.awaitUnits(ctx, f, maxUnits, w)
 	counts, grown := rush.stop(), time.Since(start)
 	if err == nil {
 		printLine(w, "  %s  %d requests per second", clock(time.Now()), loadClients*time.Second/calmEvery)
@@ -78,7 +73,7 @@ func (d *Demo) awaitUnits(ctx context.Context, f *cachingResolver, wanted int, w
 			printLine(w, "  %s  units %d, wanted %d: %s", clock(time.Now()), now.Units, now.Wanted, now.Why)
 		}
 		seen = now
-		addrs, err := f.current()
+		addrs, err := f.lookup()
 		if err != nil {
 			return false, err
 		}
@@ -109,24 +104,16 @@ type cachingResolver struct {
 	client sampleClient
 
 	mu     sync.Mutex
-	dns    *dnsClient
 	cached []netip.Addr // the last answer
 	until  time.Time    // when the cached answer expires
 }
 
-// current returns the name server's current answer, sorted. It bypasses the cache.
-func (f *cachingResolver) current() ([]netip.Addr, error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.lookup()
-}
-
+// lookup returns the name server's current answer, sorted. It bypasses the cache.
 func (f *cachingResolver) lookup() ([]netip.Addr, error) {
-	a, err := f.dns.query(question{name: profileName(serviceName), client: f.client.Net})
+	a, err := f.site.query(question{name: profileName(serviceName), client: f.client.Net})
 	if err == nil && len(a.Addrs) == 0 {
 		err = fmt.Errorf("rcode %d and no address for %s", a.Rcode, f.client.Country)
 	}
-	slices.SortFunc(a.Addrs, netip.Addr.Compare)
 	return a.Addrs, err
 }
 

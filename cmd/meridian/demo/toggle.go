@@ -75,7 +75,6 @@ func (t *tour) patch(action string, of, at int, off bool) override {
 // applyOverride sends an override, and watches the name servers of all running nodes.
 func (t *tour) applyOverride(ctx context.Context, o override) (*api.Change, error) {
 	watches, err := watchesOf(t.runningSites(), t.clientsOf(o.of.Addr))
-	defer closeWatches(watches)
 	if err != nil {
 		return nil, err
 	}

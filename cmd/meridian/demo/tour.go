@@ -28,13 +28,9 @@ func (d *Demo) Tour(ctx context.Context) error {
 	}
 	d.touring.Store(true)
 	defer d.touring.Store(false)
-	t := &tour{Demo: d, out: d.options.Out}
-	var err error
-	if t.traffic, err = newTrickle(d.sites[2:]); err != nil {
-		return err
-	}
+	t := &tour{Demo: d, out: d.options.Out, traffic: newTrickle(d.sites[2:])}
 	start := time.Now()
-	err = t.runSteps(ctx)
+	err := t.runSteps(ctx)
 	counts := t.traffic.stop()
 	if err != nil {
 		return err

@@ -35,7 +35,6 @@ const (
 type watch struct {
 	site    *site
 	clients []sampleClient
-	dns     *dnsClient
 	seen    observation
 	sweeps  int // number of sweeps since the first changed answer
 
@@ -63,37 +62,17 @@ func runWatches(ctx context.Context, watches []*watch, deadline time.Time, asks 
 	return errors.Join(g.Wait(), ctx.Err())
 }
 
-// newWatch connects to a server and records its answers before the change.
-func newWatch(s *site, clients []sampleClient) (*watch, error) {
-	l, err := dial(s.dns)
-	if err != nil {
-		return nil, err
-	}
-	w := &watch{site: s, clients: clients, dns: l, seen: observation{server: s.place}}
-	if w.seen.before, err = sweep(l, clients); err != nil {
-		l.close()
-		return nil, err
-	}
-	w.seen.after = w.seen.before
-	return w, nil
-}
-
+// watchesOf records the answers of each server before the change.
 func watchesOf(sites []*site, clients []sampleClient) ([]*watch, error) {
 	var out []*watch
 	for _, s := range sites {
-		w, err := newWatch(s, clients)
+		now, err := sweep(s, clients)
 		if err != nil {
-			return out, err
+			return nil, err
 		}
-		out = append(out, w)
+		out = append(out, &watch{site: s, clients: clients, seen: observation{server: s.place, before: now, after: now}})
 	}
 	return out, nil
-}
-
-func closeWatches(watches []*watch) {
-	for _, w := range watches {
-		w.dns.close()
-	}
 }
 
 // run watches until the change is complete or ctx is canceled.
@@ -121,7 +100,7 @@ func (w *watch) run(ctx context.Context) error {
 // sweep queries the answers for all clients. It keeps recording after the first change,
 // because one sweep can see a mix of old and new answers.
 func (w *watch) sweep() error {
-	now, err := sweep(w.dns, w.clients)
+	now, err := sweep(w.site, w.clients)
 	if err != nil {
 		return err
 	}
