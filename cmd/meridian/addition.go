@@ -40,9 +40,6 @@ func (o *additionFlags) run(cmd *cobra.Command, args []string) error {
 		}
 		return o.global.withClient(o.runOnCluster)(cmd, args)
 	}
-	if err := o.global.validate(); err != nil {
-		return err
-	}
 	_, err := o.runOnFiles(cmd, o.file, args[0])
 	return err
 }

@@ -74,9 +74,6 @@ func outcomeOf(e *api.AuditEntry) string {
 func newAuditVerify(a *globalFlags) *cobra.Command {
 	var dir, head string
 	cmd := subcommand("verify", func(cmd *cobra.Command, _ []string) error {
-		if err := a.validate(); err != nil {
-			return err
-		}
 		noted, err := parseHead(head)
 		if err != nil {
 			return err

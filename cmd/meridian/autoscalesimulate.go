@@ -66,9 +66,6 @@ type simulatedStep struct {
 }
 
 func (s *simulation) run(cmd *cobra.Command, a *globalFlags, file string) error {
-	if err := a.validate(); err != nil {
-		return err
-	}
 	setting, err := s.loadSetting(cmd.ErrOrStderr(), file)
 	if err != nil {
 		return err

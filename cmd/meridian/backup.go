@@ -59,9 +59,6 @@ func newRestore(a *globalFlags) *cobra.Command {
 	var path, dataDir string
 	var withoutKey bool
 	cmd := subcommand("restore FILE", func(cmd *cobra.Command, args []string) error {
-		if err := a.validate(); err != nil {
-			return err
-		}
 		c, err := nodefile.Load(path, os.LookupEnv)
 		if err != nil {
 			return err

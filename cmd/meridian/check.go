@@ -34,9 +34,6 @@ type checkResult struct {
 }
 
 func checkFiles(cmd *cobra.Command, a *globalFlags, files []string) error {
-	if err := a.validate(); err != nil {
-		return err
-	}
 	all, ok := []checkResult{}, true
 	for _, file := range files {
 		one, err := checkFile(cmd.ErrOrStderr(), file)

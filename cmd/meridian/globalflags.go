@@ -44,6 +44,7 @@ func (a *globalFlags) addFlags(root *cobra.Command) {
 	f.StringVar(&a.tls.Key, "tls-key", "", "PEM file with the private key of the client certificate (default $MERIDIAN_TLS_KEY)")
 	f.StringVarP(&a.format, "output", "o", "table", "output format: table, json, yaml, or tsv for tab-separated values without a header")
 	f.StringVar(&a.query, "query", "", "JMESPath expression to filter the result; implies -o json unless -o is set")
+	root.PersistentPreRunE = func(*cobra.Command, []string) error { return a.validate() }
 	a.formatSet = func() bool { return f.Changed("output") }
 	_ = root.RegisterFlagCompletionFunc("output", cobra.FixedCompletions([]string{"table", "json", "yaml", "tsv"}, cobra.ShellCompDirectiveNoFileComp))
 }
@@ -79,13 +80,9 @@ func (a *globalFlags) serverList() []string {
 	return strings.Split(cmp.Or(os.Getenv("MERIDIAN_SERVERS"), defaultServers), ",")
 }
 
-// withClient returns a RunE function that validates the global flags and calls do with
-// an admin API client.
+// withClient returns a RunE function that calls do with an admin API client.
 func (a *globalFlags) withClient(do func(*cobra.Command, []string, *client.Client) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
-		if err := a.validate(); err != nil {
-			return err
-		}
 		c, err := a.client()
 		if err != nil {
 			return err

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -68,7 +67,7 @@ func (im importer) checkFlags(cmd *cobra.Command) error {
 }
 
 func (im importer) run(cmd *cobra.Command, a *globalFlags, files []string) error {
-	if err := cmp.Or(a.validate(), im.checkFlags(cmd)); err != nil {
+	if err := im.checkFlags(cmd); err != nil {
 		return err
 	}
 	write := im.create

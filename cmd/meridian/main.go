@@ -44,8 +44,7 @@ func run(args []string, in io.Reader, out, errs io.Writer) int {
 	if err == nil {
 		return exitOK
 	}
-	var code exitError
-	if errors.As(err, &code) {
+	if code, ok := errors.AsType[exitError](err); ok {
 		return int(code)
 	}
 	printError(errs, err)
@@ -64,14 +63,12 @@ func (e exitError) Error() string { return fmt.Sprintf("exit status %d", int(e))
 // lines.
 func printError(w io.Writer, err error) {
 	w = output.PrinterOf(w)
-	var problems yamldoc.Problems
-	if errors.As(err, &problems) {
+	if problems, ok := errors.AsType[yamldoc.Problems](err); ok {
 		_ = problems.Print(w)
 		return
 	}
 	fmt.Fprintf(w, "meridian: %v\n", err)
-	var connect *client.ConnectError
-	if errors.As(err, &connect) {
+	if _, ok := errors.AsType[*client.ConnectError](err); ok {
 		fmt.Fprintln(w, "Use --server or MERIDIAN_SERVERS to connect to a running node.")
 	}
 }
@@ -163,9 +160,6 @@ type buildInfo struct {
 
 func newVersion(a *globalFlags) *cobra.Command {
 	return subcommand("version", func(cmd *cobra.Command, _ []string) error {
-		if err := a.validate(); err != nil {
-			return err
-		}
 		origin, err := node.EmbeddedGeo()
 		if err != nil {
 			return err

@@ -88,7 +88,7 @@ func newLogin(a *globalFlags) *cobra.Command {
 	port := cmd.Flags().Uint16("port", 18053, "port of the redirect URI, http://localhost:PORT/callback")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		c, err := client.New(a.clientOptions())
-		if err = errors.Join(a.validate(), err); err != nil {
+		if err != nil {
 			return err
 		}
 		defer c.Close()
