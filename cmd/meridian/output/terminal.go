@@ -98,17 +98,10 @@ func TerminalWidth(w io.Writer) int {
 	if n, err := strconv.Atoi(os.Getenv("COLUMNS")); err == nil && n > 0 {
 		return n
 	}
-	columns := DefaultWidth
-	raw, err := w.(*os.File).SyscallConn()
-	if err != nil {
-		return columns
+	if size, err := unix.IoctlGetWinsize(int(w.(*os.File).Fd()), unix.TIOCGWINSZ); err == nil && size.Col > 0 {
+		return int(size.Col)
 	}
-	_ = raw.Control(func(fd uintptr) { // on error, keep the default
-		if size, err := unix.IoctlGetWinsize(int(fd), unix.TIOCGWINSZ); err == nil && size.Col > 0 {
-			columns = int(size.Col)
-		}
-	})
-	return columns
+	return DefaultWidth
 }
 
 // IsInteractive reports whether all streams are terminals. Unlike IsTerminal, it rejects other
