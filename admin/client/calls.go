@@ -35,13 +35,7 @@ func (c *Client) BGPRoutes(ctx context.Context) (api.BGPRoutes, error) {
 	return get[api.BGPRoutes](ctx, c, "/v1/bgp/routes", nil)
 }
 
-// FollowBGPRoutes is like BGPRoutes, but also tells the node which routes the BGP speaker has, and
-// whether each is enabled.
-func (c *Client) FollowBGPRoutes(ctx context.Context, enabled map[string]bool) (api.BGPRoutes, error) {
-	return c.ReportBGPSpeaker(ctx, api.BGPSpeaker{Routes: enabled})
-}
-
-// ReportBGPSpeaker is like FollowBGPRoutes, but can also report the routes without a session.
+// ReportBGPSpeaker is like BGPRoutes, but also tells the node the state of the BGP speaker's routes.
 func (c *Client) ReportBGPSpeaker(ctx context.Context, speaker api.BGPSpeaker) (api.BGPRoutes, error) {
 	report := call{method: http.MethodPut, path: "/v1/bgp/speaker", body: speaker}
 	return doJSON[api.BGPRoutes](ctx, c, report)
@@ -266,12 +260,8 @@ func (c *Client) Drill(ctx context.Context, id string) (api.Drill, error) {
 }
 
 // DrillReport returns the report of a drill. The format is json, markdown or html.
-func (c *Client) DrillReport(ctx context.Context, id, format string) (out api.DrillReport, err error) {
-	out.Body, out.ContentType, err = c.doRaw(ctx, call{
-		method: http.MethodGet, path: "/v1/drills/" + url.PathEscape(id) + "/report", query: url.Values{"format": {format}},
-		header: http.Header{"Accept": {"*/*"}},
-	})
-	return out, err
+func (c *Client) DrillReport(ctx context.Context, id, format string) (api.DrillReport, error) {
+	return c.report(ctx, "/v1/drills/"+url.PathEscape(id)+"/report", url.Values{"format": {format}})
 }
 
 // Nodes lists the registered nodes.

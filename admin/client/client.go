@@ -119,19 +119,19 @@ func doJSON[T any](ctx context.Context, c *Client, req call) (out T, err error) 
 	return out, err
 }
 
-// doRaw makes a call and returns the response body without decoding it.
-func (c *Client) doRaw(ctx context.Context, req call) (body []byte, contentType string, err error) {
+// doRaw makes a call and returns the response body without decoding it, and the headers.
+func (c *Client) doRaw(ctx context.Context, req call) (body []byte, header http.Header, err error) {
 	ctx, cancel := context.WithTimeout(ctx, c.timeout)
 	defer cancel()
 	resp, err := c.do(ctx, req)
 	if err != nil {
-		return nil, "", err
+		return nil, nil, err
 	}
 	defer func() { _ = resp.Body.Close() }() // read only
 	if body, err = io.ReadAll(io.LimitReader(resp.Body, maxResponse)); err != nil {
 		err = fmt.Errorf("reading the response to %s %s: %w", req.method, req.path, err)
 	}
-	return body, resp.Header.Get("Content-Type"), err
+	return body, resp.Header, err
 }
 
 // queryOf builds a query string from pairs of names and values, and omits empty values.

@@ -75,7 +75,7 @@ func TestRequests(t *testing.T) {
 		{func(ctx context.Context) error { return first(c.Ready(ctx)) }, "GET /readyz"},
 		{func(ctx context.Context) error { return first(c.BGPRoutes(ctx)) }, "GET /v1/bgp/routes"},
 		{func(ctx context.Context) error {
-			return first(c.FollowBGPRoutes(ctx, map[string]bool{"a": true}))
+			return first(c.ReportBGPSpeaker(ctx, api.BGPSpeaker{Routes: map[string]bool{"a": true}}))
 		}, "PUT /v1/bgp/speaker"},
 		{func(ctx context.Context) error { return first(c.Resolve(ctx, api.ResolveRequest{Name: "contoso"})) }, "GET /v1/resolve?name=contoso"},
 		{func(ctx context.Context) error {

@@ -2,8 +2,6 @@ package client
 
 import (
 	"context"
-	"fmt"
-	"io"
 	"net/http"
 	"strconv"
 	"time"
@@ -25,18 +23,12 @@ func (c *Client) LatencyEntries(ctx context.Context, client string, limit int) (
 // ExportLatency returns the learned table as CSV. Unless all is set, it is limited to
 // what is suitable for geo.latency.
 func (c *Client) ExportLatency(ctx context.Context, all bool) (api.LatencyExport, error) {
-	ctx, cancel := context.WithTimeout(ctx, c.timeout)
-	defer cancel()
-	resp, err := c.do(ctx, call{method: http.MethodGet, path: "/v1/latency/export", query: queryOf("all", strconv.FormatBool(all))})
+	query := queryOf("all", strconv.FormatBool(all))
+	csv, header, err := c.doRaw(ctx, call{method: http.MethodGet, path: "/v1/latency/export", query: query})
 	if err != nil {
 		return api.LatencyExport{}, err
 	}
-	defer func() { _ = resp.Body.Close() }() // read only
-	csv, err := io.ReadAll(io.LimitReader(resp.Body, maxResponse))
-	if err != nil {
-		return api.LatencyExport{}, fmt.Errorf("reading the export: %w", err)
-	}
-	omitted, _ := strconv.Atoi(resp.Header.Get(api.OmittedRowsHeader)) // 0 if it is missing
+	omitted, _ := strconv.Atoi(header.Get(api.OmittedRowsHeader)) // 0 if it is missing
 	return api.LatencyExport{CSV: string(csv), OmittedRows: omitted}, nil
 }
 

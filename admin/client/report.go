@@ -3,19 +3,19 @@ package client
 import (
 	"context"
 	"net/http"
-	"time"
+	"net/url"
 
 	"meridian/admin/api"
 )
 
 // IncidentReport returns the report of a period. The format is json, markdown or html.
-func (c *Client) IncidentReport(ctx context.Context, q api.TrafficQuery, format string) (out api.DrillReport, err error) {
-	query := queryOf("profile", q.Profile, "location", q.Location, "format", format)
-	for name, at := range map[string]time.Time{"since": q.Since, "until": q.Until} {
-		if !at.IsZero() {
-			query.Set(name, at.UTC().Format(time.RFC3339Nano))
-		}
-	}
-	out.Body, out.ContentType, err = c.doRaw(ctx, call{method: http.MethodGet, path: "/v1/report", query: query, header: http.Header{"Accept": {"*/*"}}})
-	return out, err
+func (c *Client) IncidentReport(ctx context.Context, q api.TrafficQuery, format string) (api.DrillReport, error) {
+	pairs := append(periodFilters(q.Since, q.Until), "profile", q.Profile, "location", q.Location, "format", format)
+	return c.report(ctx, "/v1/report", queryOf(pairs...))
+}
+
+func (c *Client) report(ctx context.Context, path string, query url.Values) (api.DrillReport, error) {
+	req := call{method: http.MethodGet, path: path, query: query, header: http.Header{"Accept": {"*/*"}}}
+	body, header, err := c.doRaw(ctx, req)
+	return api.DrillReport{Body: body, ContentType: header.Get("Content-Type")}, err
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 	"strings"
@@ -28,16 +27,13 @@ func (c *Client) Resource(ctx context.Context, kind, parent, name string) (map[s
 
 // TaggedResource returns one resource of a kind that has no parent, with its ETag.
 func (c *Client) TaggedResource(ctx context.Context, kind, name string) (api.Resource, error) {
-	ctx, cancel := context.WithTimeout(ctx, c.timeout)
-	defer cancel()
-	resp, err := c.do(ctx, call{method: http.MethodGet, path: collectionPath(kind, "") + "/" + url.PathEscape(name)})
+	body, header, err := c.doRaw(ctx, call{method: http.MethodGet, path: collectionPath(kind, "") + "/" + url.PathEscape(name)})
 	if err != nil {
 		return api.Resource{}, err
 	}
-	defer func() { _ = resp.Body.Close() }() // read only
 	// A proxy that compresses responses marks their ETags as weak.
-	out := api.Resource{Name: name, ETag: strings.Trim(strings.TrimPrefix(resp.Header.Get("ETag"), "W/"), `"`)}
-	if err := json.NewDecoder(io.LimitReader(resp.Body, maxResponse)).Decode(&out.Value); err != nil {
+	out := api.Resource{Name: name, ETag: strings.Trim(strings.TrimPrefix(header.Get("ETag"), "W/"), `"`)}
+	if err := json.Unmarshal(body, &out.Value); err != nil {
 		return api.Resource{}, fmt.Errorf("reading %s %q: %w", kind, name, err)
 	}
 	if out.ETag == "" {
