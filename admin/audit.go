@@ -401,12 +401,7 @@ func filesBehind(files []uint64, after uint64) []uint64 {
 // page adds the entries of one file that come after the given one and not after
 // the head.
 func (l *AuditLog) page(out *api.Audit, first, after uint64, limit int) error {
-	f, err := os.Open(filepath.Join(l.o.Dir, auditName(first)))
-	if err != nil {
-		return err
-	}
-	defer func() { _ = f.Close() }() // read only
-	return lines(f, func(line []byte, _ bool) error {
+	return lines(filepath.Join(l.o.Dir, auditName(first)), func(line []byte, _ bool) error {
 		e, _ := ParseAudit(line)
 		if e.Seq <= after { // 0 for an invalid line
 			return nil

@@ -81,17 +81,13 @@ func (l *AuditLog) Scan(first, last uint64, visit func(e *api.AuditEntry, line [
 		return err
 	}
 	for _, number := range filesBehind(files, first-1) {
-		f, err := os.Open(filepath.Join(l.o.Dir, auditName(number)))
-		if err != nil {
-			return fmt.Errorf("reading the audit log: %w", err)
-		}
-		err = lines(f, func(line []byte, _ bool) error {
+		err := lines(filepath.Join(l.o.Dir, auditName(number)), func(line []byte, _ bool) error {
 			if e, err := ParseAudit(line); err == nil && first <= e.Seq && e.Seq <= last {
 				return visit(&e, line)
 			}
 			return nil
 		})
-		if err = errors.Join(err, f.Close()); err != nil {
+		if err != nil {
 			return fmt.Errorf("reading the audit log: %w", err)
 		}
 	}

@@ -188,11 +188,16 @@ const prunedPrefix = "entries/"
 
 func prunedTarget(last uint64) string { return prunedPrefix + strconv.FormatUint(last, 10) }
 
-// lines calls do for each line of a reader, passing the line without its newline and
+// lines calls do for each line of a file, passing the line without its newline and
 // whether it had one. Lines longer than maxAuditLine are truncated. It stops at the
 // first error.
-func lines(r io.Reader, do func(line []byte, ended bool) error) error {
-	buffered := bufio.NewReaderSize(r, maxAuditLine)
+func lines(path string, do func(line []byte, ended bool) error) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = f.Close() }() // read only
+	buffered := bufio.NewReaderSize(f, maxAuditLine)
 	for {
 		line, err := buffered.ReadSlice('\n')
 		if len(line) > 0 {
@@ -223,12 +228,7 @@ type auditTail struct {
 }
 
 func readTail(path string) (t auditTail, err error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return t, err
-	}
-	defer func() { _ = f.Close() }() // read only
-	err = lines(f, func(line []byte, ended bool) error {
+	err = lines(path, func(line []byte, ended bool) error {
 		if !ended {
 			t.loose += int64(len(line))
 			return nil

@@ -3,7 +3,6 @@ package admin
 import (
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -72,12 +71,7 @@ func (v *auditCheck) bad(seq uint64, what, format string, args ...any) error {
 // is still reported as a fault, since no node should be writing.
 func (v *auditCheck) file(dir string, first uint64, last bool) error {
 	v.path, v.line = filepath.Join(dir, auditName(first)), 0
-	f, err := os.Open(v.path)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = f.Close() }() // read only
-	err = lines(f, func(line []byte, ended bool) error {
+	err := lines(v.path, func(line []byte, ended bool) error {
 		if v.stop != nil && v.report.Head.Seq >= v.stop.Seq {
 			return errAuditEnough
 		}
@@ -147,13 +141,8 @@ func (v *auditCheck) order(got, want uint64) error {
 
 // holdsEntry reports whether a file has the entry with the given number.
 func holdsEntry(path string, seq uint64) (bool, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return false, err
-	}
-	defer func() { _ = f.Close() }() // read only
 	found := false
-	err = lines(f, func(line []byte, _ bool) error {
+	err := lines(path, func(line []byte, _ bool) error {
 		e, err := ParseAudit(line)
 		found = found || err == nil && e.Seq == seq
 		return nil
