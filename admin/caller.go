@@ -56,11 +56,7 @@ func sourceOf(a netip.Addr) string {
 	if a.Is4() {
 		return a.String()
 	}
-	p, err := a.Prefix(64)
-	if err != nil {
-		return a.String()
-	}
-	return p.String()
+	return netip.PrefixFrom(a, 64).Masked().String()
 }
 
 // visit holds the data that the middleware collects about a request, for later
