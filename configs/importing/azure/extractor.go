@@ -17,12 +17,6 @@ import (
 //	apis/NAME/operations/NAME/policy.xml
 //	policy fragments/NAME/policyFragmentInformation.json, policy.xml
 //	products/NAME/productInformation.json, policy.xml, apis.json
-//
-//	policy.xml
-//	apis/NAME/apiInformation.json, specification.yaml, policy.xml
-//	apis/NAME/operations/NAME/policy.xml
-//	policy fragments/NAME/policyFragmentInformation.json, policy.xml
-//	products/NAME/productInformation.json, policy.xml, apis.json
 
 // isCompanion reports whether a file is a policy or an API definition, which belongs to
 // the object described by another file in the same directory.
