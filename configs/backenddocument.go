@@ -48,7 +48,7 @@ type BackendDocument struct {
 	Pool *PoolDocument `json:"pool,omitempty"`
 	// Location or cloud region that the backend runs in, such as "West US 2" or us-east-1. Pools avoid the backend while that location is disabled. The value is also used by prefer: region, healthOf and context.Backend.
 	Region string `json:"region,omitempty" rule:"length=255"`
-	// Same as region, under the name that Azure uses. Stored plans use this spelling so that older releases can read them.
+	// Same as region, under the name that Azure uses. Exported plans use this spelling.
 	AzureRegion string `json:"azureRegion,omitempty" rule:"length=255"`
 	// Set to dns to resolve the host name through DNS even if it is in this service's zone,
 	// as Azure does. Otherwise the gateway routes such a name directly for its own

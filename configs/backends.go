@@ -367,9 +367,8 @@ func (c *backendCompiler) backendService(d *BackendDocument, b *backend.Backend,
 	return out
 }
 
-// mergeRegionKeys moves the region of each backend to azureRegion. Older releases
-// know only that key, so the canonical document uses it, and a plan has the same
-// hash whichever key its author wrote.
+// mergeRegionKeys moves the region of each backend to azureRegion, which stored plans use, so that a plan has
+// the same hash whichever key its author wrote.
 func (b *Bundle) mergeRegionKeys() {
 	for i := range b.doc.Backends {
 		d := &b.doc.Backends[i]

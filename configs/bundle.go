@@ -41,7 +41,7 @@ type Bundle struct {
 	// These say where the document came from. See migrate.go.
 	unmarked bool        // its author has not written the marker
 	edited   bool        // a program has derived it from a plan
-	migrated atomic.Bool // it has keys from a migration that its author may not know
+	migrated atomic.Bool // it descends from a migrated plan, so DroppedKeys applies
 
 	split    atomic.Pointer[[]yamldoc.Section] // caches Sections
 	parts    yamldoc.SharedParts               // for the next bundle

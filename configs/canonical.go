@@ -216,10 +216,19 @@ func DecodeSuccessor(prev *Bundle, name string, data []byte) (*Bundle, error) {
 		return nil, fmt.Errorf("decoding bundle: unsupported format %d; this version reads format %d", stored.Format, bundleFormat)
 	}
 	b, err := stored.open(prev, name)
+	if err == nil && b.Hash != stored.Hash {
+		b.stored, b.Hash = &stored, stored.Hash // the cluster knows the plan by that hash
+		err = stored.verify()
+	}
 	if err != nil {
 		return nil, fmt.Errorf("decoding bundle: %w", err)
 	}
 	return b, nil
+}
+
+// OpenPlan is like DecodeBundle for a plan that the admin API has returned.
+func OpenPlan(document []byte, files map[string][]byte) (*Bundle, error) {
+	return (&storedBundle{Document: document, Files: files}).open(nil, bundleName)
 }
 
 // open converts s to a Bundle. A migration may take that past the limits on size.
@@ -247,9 +256,5 @@ func (s *storedBundle) open(prev *Bundle, name string) (*Bundle, error) {
 	b.AllowPolicyMemory(math.MaxInt64) // a primary has accepted it, possibly before there was a limit
 	b.migrated.Store(addedKeys || s.Migrated)
 	b.migrateFiles()
-	if b.Hash == s.Hash {
-		return b, nil
-	}
-	b.stored, b.Hash = s, s.Hash // the cluster knows the plan by that hash
-	return b, s.verify()
+	return b, nil
 }

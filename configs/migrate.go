@@ -94,10 +94,9 @@ func migrate(name string, stored []byte, read func(string) ([]byte, error)) (_ [
 	return data, true, err
 }
 
-// Succeed prepares b to replace the plan active. The keys of a migration stay protected through edits, until
-// someone applies a document of their own that has passed DroppedKeys.
+// Succeed prepares b to replace the plan active, so that the keys of a migration stay protected.
 func (b *Bundle) Succeed(active *Bundle) {
-	if active.migrated.Load() && !b.unmarked {
+	if active.migrated.Load() {
 		b.migrated.Store(true)
 	}
 }

@@ -84,6 +84,10 @@ func TestMigrationWritesKeys(t *testing.T) {
 			"generatedNames: all", "profiles[a].endpoints[b].monitorConfig.timeoutInSeconds: 7",
 			"profiles[a].monitorConfig.path: /", "profiles[a].monitorConfig.timeoutInSeconds: 10",
 		},
+		noGatewayKeys + "profiles: [{name: a, trafficRoutingMethod: Weighted, endpoints: " +
+			"[{name: external-dns.a, target: 192.0.2.1, monitorConfig: {path: /}}]}]": {
+			"profiles[a].monitorConfig.timeoutInSeconds: 10",
+		},
 		noGatewayKeys + ownServer: {
 			"profiles[www].trafficRoutingMethod: Performance", "profiles[www].monitorConfig." + formerStatusPath,
 		},
@@ -143,6 +147,14 @@ func TestMigrationDropsGroupBy(t *testing.T) {
 	}
 }
 
+func TestOpenPlanMigrates(t *testing.T) {
+	const document = documentHead + formerApp
+	got, err := configs.OpenPlan(bundleOfText(t, document).AsSubmitted(), nil)
+	if want := openReleased(t, document); err != nil || !bytes.Equal(got.Document, want.Document) {
+		t.Errorf("got %v or a document other than %s", err, want.Document)
+	}
+}
+
 func TestMigrationVerifiesTheHash(t *testing.T) {
 	stored, _ := storeAsReleased(t, documentHead+formerApp)
 	_, err := configs.DecodeBundle("plan", bytes.Replace(stored, []byte("10.0.0.1"), []byte("10.0.0.2"), 1))
@@ -190,8 +202,8 @@ func TestMigratedKeysStayProtected(t *testing.T) {
 		t.Errorf("the old file drops %v after it was sent as JSON, want four keys", got)
 	}
 	commit(bundleOfText(t, strings.Replace(string(active.Document), `"edition":2,`, "", 1)))
-	if got := old.DroppedKeys(active); got != nil {
-		t.Errorf("after a file with all keys, removing %v is not an ordinary change", got)
+	if got := old.DroppedKeys(active); len(got) != 4 {
+		t.Errorf("after a file with all keys, the old file drops %v, want four keys", got)
 	}
 }
 

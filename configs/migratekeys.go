@@ -22,7 +22,7 @@ func (b *Bundle) formerDefaults() []formerDefault {
 		slices.ContainsFunc(b.doc.Profiles, func(p ProfileDocument) bool { return p.Steering == "apply" })
 
 	m.addIf(b.doc.GeneratedNames == "" && len(b.doc.Profiles) > 0, "", "generatedNames", "all")
-	if m.mayUseGateways() {
+	if len(b.doc.Locations) > 0 || b.doc.usesGateways() {
 		m.addIf(b.doc.ProfileDefaults.Steering == "", "", "profileDefaults.steering", "observe")
 		m.addIf(b.doc.Geo.Learn == "", "", "geo.learn", "observe")
 		m.defaultBackend()
@@ -67,17 +67,6 @@ func (m *migration) gatewayProfile() *ProfileDocument {
 		}
 	}
 	return nil
-}
-
-// mayUseGateways is false if the document sends no client to a gateway.
-func (m *migration) mayUseGateways() bool {
-	own := m.gatewayProfile()
-	allLocations := len(m.doc.Locations) > 0 && (own == nil || len(own.Endpoints) == 0)
-	return allLocations || m.doc.usesGateways() || slices.ContainsFunc(m.doc.Profiles, hasLocationEndpoints)
-}
-
-func hasLocationEndpoints(p ProfileDocument) bool {
-	return slices.ContainsFunc(p.Endpoints, func(e EndpointDocument) bool { return e.AnswersGateways() })
 }
 
 // defaultBackend covers the requests that match no API.
@@ -172,31 +161,41 @@ func (m *migration) locationChecks(p *ProfileDocument, inheritsPath bool) {
 // targets covers the checks of a profile's targets. It sets their keys on the profile if no location shares them.
 func (m *migration) targets(p *ProfileDocument) {
 	owner, isGateway := entryPath("profiles", p.Name), m.isGatewayProfile(p)
-	onProfile := !isGateway && !hasLocationEndpoints(*p)
-	addKeys := func(owner string, check MonitorDocument) {
-		m.addIf(requestsDefaultPath(&check), owner, "monitorConfig.path", "/")
-		check = check.withTiming(m.doc.ProfileDefaults.MonitorConfig)
-		former := completeTiming(check, targetCheck, azureTiming()).TimeoutInSeconds
-		shorter := completeTiming(check, targetCheck, builtInTiming(targetCheck)).TimeoutInSeconds < former
-		m.addIf(shorter && !isGateway, owner, "monitorConfig.timeoutInSeconds", former)
-	}
-	usesProfile := false
+	onProfile := !isGateway && !slices.ContainsFunc(p.Endpoints, func(e EndpointDocument) bool { return e.AnswersGateways() })
+	inheritsPath, inheritsTimeout := false, false
 	for i := range p.Endpoints {
 		e := &p.Endpoints[i]
 		check, at := p.monitorOf(e), entryPath(owner+".endpoints", e.Name)
-		switch {
-		case e.AlwaysServe == yamldoc.Enabled, e.Target == "" && check.Host == "":
-		case onProfile && e.MonitorConfig == nil:
-			usesProfile = true
-		default:
-			addKeys(at, check)
+		if e.AlwaysServe == yamldoc.Enabled || e.Target == "" && check.Host == "" {
+			continue
+		}
+		if onProfile && e.MonitorConfig == nil {
+			inheritsPath = true
+		} else {
+			m.addIf(requestsDefaultPath(&check), at, "monitorConfig.path", "/")
 			m.additionalPaths(at, e.MonitorConfig, "/")
 		}
+		// ExternalDNS replaces the monitorConfig of its endpoints, but keeps that of their profile.
+		if own := yamldoc.Or(e.MonitorConfig, MonitorDocument{}); onProfile && own.IntervalInSeconds+own.TimeoutInSeconds == 0 {
+			inheritsTimeout = true
+		} else if !isGateway {
+			m.timeout(at, check)
+		}
 	}
-	if usesProfile {
-		addKeys(owner, yamldoc.Or(p.MonitorConfig, MonitorDocument{}))
+	shared := yamldoc.Or(p.MonitorConfig, MonitorDocument{})
+	m.addIf(inheritsPath && requestsDefaultPath(&shared), owner, "monitorConfig.path", "/")
+	if inheritsTimeout {
+		m.timeout(owner, shared)
 	}
 	if p.probesTargets() && !isGateway {
 		m.additionalPaths(owner, p.MonitorConfig, "/")
 	}
+}
+
+// timeout keeps the timeout of a target's check, if today's default is shorter.
+func (m *migration) timeout(owner string, check MonitorDocument) {
+	check = check.withTiming(m.doc.ProfileDefaults.MonitorConfig)
+	former := completeTiming(check, targetCheck, azureTiming()).TimeoutInSeconds
+	current := completeTiming(check, targetCheck, builtInTiming(targetCheck)).TimeoutInSeconds
+	m.addIf(current < former, owner, "monitorConfig.timeoutInSeconds", former)
 }

@@ -122,7 +122,7 @@ func (c *profileCompiler) suggestSingleActive() {
 	}
 	c.note(first.Key("singleActive"),
 		"is not set, so the standbys of "+Listed(names)+" can get requests while the preferred endpoint does. "+
-			"If sessions or data are tied to one region, set it to true once all nodes run 0.5.0 or later. "+
+			"If sessions or data are tied to one region, set it to true. "+
 			"To hide this note, set it to false")
 }
 

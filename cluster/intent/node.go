@@ -63,6 +63,8 @@ type Node struct {
 
 	// Features is the result of the function Features.
 	Features []string `json:"features,omitempty"`
+	// GeoBuiltIn is always "regions". Without it, release 0.6.0 reports that the node has another table.
+	GeoBuiltIn string `json:"geoBuiltIn,omitempty"`
 
 	// Moved is when the node last started with another name, location or address than before. It
 	// is zero if that has never happened.

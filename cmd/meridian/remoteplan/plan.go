@@ -26,17 +26,8 @@ func Fetch(ctx context.Context, c *client.Client, version string) (*configs.Bund
 	for _, f := range sent.Files {
 		files[f.Path] = f.Data
 	}
-	b, err := configs.NewBundle("service.json", []byte(sent.Document), func(name string) ([]byte, error) {
-		data, found := files[name]
-		if !found {
-			return nil, fmt.Errorf("file %q is not part of the plan", name)
-		}
-		return data, nil
-	})
-	if err != nil {
-		return nil, nil, err
-	}
-	return b, sent.Version, b.Err()
+	b, err := configs.OpenPlan([]byte(sent.Document), files)
+	return b, sent.Version, err
 }
 
 // Read reads a service document and the files that it refers to. It returns an

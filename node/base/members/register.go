@@ -170,7 +170,7 @@ func advertised(configured, bound string) string {
 func Describe(c *nodefile.Node, version string) intent.Node {
 	return intent.Node{
 		Name: c.Name, Location: string(c.Location), Display: c.Display, Zone: c.Zone,
-		Roles: rolesOf(c), Version: version, Features: intent.Features(),
+		Roles: rolesOf(c), Version: version, Features: intent.Features(), GeoBuiltIn: "regions",
 		LoadBalanced: c.Gateway != nil && c.Gateway.LoadBalanced, NameServers: c.DNS.Advertise,
 		Routed: c.RoutedAddresses(), RoutedGateways: c.RoutedAddresses(nodefile.BGPGateway),
 		NoBackend: c.Gateway != nil && c.Gateway.Backend == nil,

@@ -102,6 +102,7 @@ func (ck *checker) checkLiveTraffic(ctx context.Context, before, g *snapshot.Gen
 // traffic under the saved plan, or fails a DNSSEC check. saved may be nil.
 func (ck *checker) holdAtStart(saved, g *snapshot.Generation) error {
 	ctx := ck.o.Group.Context()
+	continueMigration(saved, g)
 	dangers := checkMigration(saved, g)
 	switch {
 	case len(dangers) > 0:

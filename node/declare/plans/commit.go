@@ -51,6 +51,9 @@ func (cm *committer) commit(ctx context.Context, before *snapshot.Live, p propos
 	if err != nil {
 		return out, err
 	}
+	if !p.endsMigration() {
+		continueMigration(before.GenerationOrNil(), g) // before the other nodes get the plan
+	}
 	warnings := cm.checks.allowUndo(&p, before.GenerationOrNil(), g)
 	ctx = rpc.WithSkipList(ctx)
 	held, err := cm.checks.checkProposal(ctx, before, g, p)
@@ -70,9 +73,6 @@ func (cm *committer) commit(ctx context.Context, before *snapshot.Live, p propos
 		return out, err
 	}
 	cm.warn(p, append(warnings, held.Warnings...))
-	if before != nil {
-		g.Bundle.Succeed(before.Bundle)
-	}
 	previous, _ := cm.o.Heads.Newest()
 	h := cm.newHead(g, before, previous, p)
 	if p.term != 0 && p.fileHash != "" { // first, so that a crash cannot leave a primary without this record

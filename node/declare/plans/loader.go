@@ -103,6 +103,7 @@ func (ld *Loader) applyFile(ctx context.Context, before *snapshot.Live, b *confi
 			return api.AnswerChanges{}, err
 		}
 		active := before.GenerationOrNil()
+		continueMigration(active, g)
 		dangers := append(checkMigration(active, g), ld.o.DNSSEC.CheckUnsigning(ctx, active, g, nil)...)
 		if err := ld.failures.holdFor(g, dangers); err != nil {
 			return api.AnswerChanges{}, err

@@ -2,6 +2,7 @@ package plans
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"meridian/internal/catalogue"
@@ -28,4 +29,16 @@ func checkMigration(before, g *snapshot.Generation) []safety.Violation {
 		"the upgrade has added keys to the plan that keep what backends and clients see, and this change would remove them. "+
 			"Add these keys, with these values or with others of your choice: %s. "+
 			"To export the plan with all of them, run: meridian plan show --out DIR", strings.Join(keys, ", "))}}
+}
+
+// continueMigration makes checkMigration protect g if it protects before, which may be nil.
+func continueMigration(before, g *snapshot.Generation) {
+	if before != nil {
+		g.Bundle.Succeed(before.Bundle)
+	}
+}
+
+// endsMigration reports whether an operator has accepted today's defaults for the whole plan.
+func (p proposal) endsMigration() bool {
+	return p.whole && p.isShared() && slices.Contains(p.bypass, catalogue.CheckMigration)
 }

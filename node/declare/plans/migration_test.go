@@ -1,6 +1,7 @@
 package plans
 
 import (
+	"context"
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
@@ -10,9 +11,12 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster/intent"
+	"meridian/configs"
 	"meridian/internal/catalogue"
 	"meridian/node/declare/plans/planstore"
 	"meridian/node/nodetest"
+	"meridian/node/state/safety"
+	"meridian/node/state/snapshot"
 )
 
 // formerDocument is in the canonical form of 0.6.0. Its backend got its own name in the Host header.
@@ -53,14 +57,25 @@ func TestFileFromBeforeAMigrationIsHeld(t *testing.T) {
 }
 
 func TestMigrationOutlastsOtherChanges(t *testing.T) {
-	n := upgradedNode(t, fromAPI)
+	var sent []byte // the plan as the other nodes get it during the checks
+	n := upgradedNode(t, func(o *Options) {
+		fromAPI(o)
+		o.CheckTraffic = func(_ context.Context, _, g *snapshot.Generation) []safety.Violation {
+			sent, _ = g.Bundle.Encode()
+			return nil
+		}
+	})
 	exported := strings.Replace(string(n.publisher.Load().Bundle.Document), "192.0.2.1", "192.0.2.2", 1)
 	if _, err := n.Editor.PutPlan(t.Context(), api.Bundle{Document: exported}, "", terms()); err != nil {
 		t.Fatal(err)
 	}
+	atPeer, err := configs.DecodeBundle("plan", sent)
+	if old, _ := parseBundle(api.Bundle{Document: formerDocument}); err != nil || old.DroppedKeys(atPeer) == nil {
+		t.Errorf("after a promotion, another node would accept the old file (%v)", err)
+	}
 	n.Stop(t)
 	n = startNode(t, n.dir, formerDocument, fromAPI)
-	_, err := n.Editor.PutPlan(t.Context(), api.Bundle{Document: formerDocument}, "", terms())
+	_, err = n.Editor.PutPlan(t.Context(), api.Bundle{Document: formerDocument}, "", terms())
 	wantError(t, err, api.Conflict, missingKey)
 	n.wantActive(t, 2, `"hostHeader":"backend"`)
 
@@ -75,4 +90,9 @@ func TestMigrationOutlastsOtherChanges(t *testing.T) {
 		t.Fatal(err)
 	}
 	n.wantActive(t, 4, `192.0.2.1"}`)
+	for _, text := range []string{exported, formerDocument} {
+		if _, err := n.Editor.PutPlan(t.Context(), api.Bundle{Document: text}, "", terms()); err != nil {
+			t.Errorf("after the bypass: %v", err)
+		}
+	}
 }
