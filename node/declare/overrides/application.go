@@ -16,7 +16,7 @@ import (
 )
 
 // checkApplications examines commands that take the last working copy of an application out of
-// service. It returns warnings, or an error if the document asks for that. Drills have their own checks.
+// service. It returns warnings, or an error if it refuses them. Drills have their own checks.
 func checkApplications(l, next *snapshot.Live, commands []intent.Command) (out []api.Finding, err error) {
 	i := slices.IndexFunc(commands, func(c intent.Command) bool { return !c.Drill && c.Property != intent.Verdict })
 	if i < 0 || len(l.Applications.In)+len(l.Applications.DownBackends)+len(l.Active) == 0 {

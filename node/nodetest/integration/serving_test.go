@@ -162,11 +162,14 @@ func TestServing(t *testing.T) {
 // testOverrides checks the overrides of a backend and its breaker.
 func (s *gatewayNode) testOverrides(t *testing.T) {
 	t.Helper()
-	say := func(w api.Switch) {
+	say := func(w api.Switch, bypass ...string) {
 		t.Helper()
-		must[api.Change](t)(s.Node.Declare.Overrides.Switch(t.Context(), []api.Switch{w}, operatorTerms()))
+		terms := operatorTerms()
+		terms.Bypass = bypass
+		must[api.Change](t)(s.Node.Declare.Overrides.Switch(t.Context(), []api.Switch{w}, terms))
 	}
-	say(api.Switch{Object: "backend/test1", Property: "backendStatus", Text: "Disabled"})
+	// The gateway may still report test2 as failing.
+	say(api.Switch{Object: "backend/test1", Property: "backendStatus", Text: "Disabled"}, catalogue.CheckEmptyPool)
 	s.lastMember(t)
 	say(api.Switch{Object: "backend/test2", Property: "breaker", Text: "open", For: time.Minute})
 	if got := problem(status(t, s.Node), "backends_out"); !strings.Contains(got, "pool test-pool is blocking all requests at") || !strings.Contains(got, "test1 is disabled, test2 is forcedOpen") {

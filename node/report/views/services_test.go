@@ -23,9 +23,9 @@ profiles:
 	up, down := healthprobe.Decision{Health: routing.Up}, healthprobe.Decision{Health: routing.Down}
 	statuses := map[healthprobe.TargetID]healthprobe.Decision{us: down, "pay/us" + us: up, "part/a": up, "part/b": down}
 	l := liveView{servingDocument(t, document, statuses)}
-	want := "[{contoso contoso.gtm.test map[westeurope:disabled westus2:down] map[]  <nil>} " +
-		"{shop shop.gtm.test map[westus2:degraded] map[]  <nil>} " +
-		"{part part.gtm.test map[westus2:degraded] map[]  <nil>} {pay pay.gtm.test map[westus2:up] map[]  <nil>}]"
+	want := "[{contoso contoso.gtm.test map[westeurope:disabled westus2:down] map[] active <nil>} " +
+		"{shop shop.gtm.test map[westus2:degraded] map[] active <nil>} " +
+		"{part part.gtm.test map[westus2:degraded] map[]  <nil>} {pay pay.gtm.test map[westus2:up] map[] active <nil>}]"
 	if got := fmt.Sprint(l.services()); got != want || len(l.lost()) != 0 {
 		t.Errorf("got %s and lost locations %v, want %s and none", got, l.lost(), want)
 	}
