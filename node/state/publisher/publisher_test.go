@@ -156,6 +156,7 @@ func TestViewFails(t *testing.T) {
 func TestForgottenNames(t *testing.T) {
 	one := compiled(t, flat, nil)
 	two := compiled(t, strings.ReplaceAll(flat, "a.example.net", "b.example.net"), one)
+	two.Version.Seq++
 	s := newTestPublisher(t)
 	s.adopt(one, true, "")
 	s.setAddresses("a.example.net.", resolver.Answer{Addrs: []netip.Addr{netip.MustParseAddr("192.0.2.1")}})

@@ -75,8 +75,8 @@ func TestNeverChosen(t *testing.T) {
 		{name: "disabled profile", document: surrounded + gateways + between("a", all...) + "    profileStatus: Disabled\n"},
 		{name: "override", document: surrounded + "geo: {overrides: [{cidr: 198.51.100.0/24, location: inner}]}\n"},
 		{name: "latency table", document: surrounded + "geo: {latency: l.csv}\n", latency: "DE,inner,5\nDE,east,200\n"},
-		{name: "learned and applied", document: surrounded + "geo: {learn: apply}\n", learned: prefersInner},
-		{name: "learned but only observed", document: surrounded, learned: prefersInner, want: never},
+		{name: "learned and applied", document: surrounded, learned: prefersInner},
+		{name: "learned but only observed", document: surrounded + "geo: {learn: observe}\n", learned: prefersInner, want: never},
 		{name: "private networks are spread evenly", document: surrounded, network: private},
 		{
 			name: "private networks with positions", network: private,

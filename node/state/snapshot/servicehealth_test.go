@@ -20,7 +20,7 @@ locations:
   - {name: westus2, gateways: [{name: us, addresses: [192.0.2.1]}]}
   - {name: westeurope, gateways: [{name: eu, addresses: [192.0.2.2]}]}
 profiles:
-  - {name: www, trafficRoutingMethod: Priority, monitorConfig: {intervalInSeconds: 7}}
+  - {name: www, trafficRoutingMethod: Priority, monitorConfig: {path: /status-0123456789abcdef, intervalInSeconds: 7}}
   - {name: plain, trafficRoutingMethod: Priority, endpoints: &both [{name: us, location: westus2}, {name: eu, location: westeurope}]}
   - {name: own, trafficRoutingMethod: Priority, monitorConfig: {path: /app}, endpoints: *both}
   - name: bound
@@ -105,8 +105,8 @@ func TestInheritedChecks(t *testing.T) {
 	g := compiled(t, severalServices, nil)
 	for id, want := range map[healthprobe.TargetID]string{
 		"own/us@westus2/us/192.0.2.1": "HTTP :80/app host=own.gtm.test every 7s",
-		"bound/us":                    "HTTP health.example.net:82/app host= every 30s",
-		"bound/eu":                    "TCP :80 host= every 30s",
+		"bound/us":                    "HTTP health.example.net:82/app host= every 10s",
+		"bound/eu":                    "TCP :80 host= every 10s",
 	} {
 		m := g.Index.Monitor[id]
 		if got := fmt.Sprintf("%s %s:%d%s host=%s every %s", m.Check.Protocol, m.Host, m.Check.Port, m.Check.Path, m.Check.Host, m.Check.Interval); got != want {
