@@ -172,7 +172,7 @@ func (s *Server) stopping() bool {
 // listener is an address with its sockets.
 type listener struct {
 	addr netip.AddrPort
-	udp  []udp.Socket // several share the port, and the kernel distributes packets over them
+	udp  []*udp.Socket // several share the port, and the kernel distributes packets over them
 	tcp  net.Listener
 
 	counters []*counters // one per UDP socket
@@ -255,11 +255,7 @@ func (s *Server) bindAddr(addr netip.AddrPort) (l *listener, err error) {
 
 func (s *Server) bindOnce(addr netip.AddrPort) (*listener, error) {
 	l := &listener{addr: addr}
-	sockets := s.options.Limits.Sockets
-	if !udp.Sharing {
-		sockets = 1
-	}
-	for range sockets {
+	for range s.options.Limits.Sockets {
 		u, err := udp.Open(udp.Options{Addr: l.addr, ReceiveBuffer: s.options.Limits.ReceiveBuffer, MaxReply: maxUDP})
 		if err != nil {
 			return nil, errors.Join(err, l.close())

@@ -11,7 +11,7 @@
 //
 // The proxy reads the PROXY protocol header and the TLS ClientHello if the listener
 // needs them, routes the connection, and then dials a backend or relays it to another
-// node. On Linux, connections that are plain TCP on both sides are handled by a few
+// node. Connections that are plain TCP on both sides are handled by a few
 // event loops. All others get one goroutine per direction.
 //
 // An EOF from one side is forwarded while the other direction stays open. Any other end

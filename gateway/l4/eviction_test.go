@@ -34,33 +34,31 @@ func (w *world) failover(a, b backend.Backend) *backend.Backends {
 // once its backend is down.
 func TestSessionMoves(t *testing.T) {
 	t.Parallel()
-	movers(t, func(t *testing.T, open opener) {
-		w := open(backend.Config{}, nil, l4.Listener{Name: "l", Target: "p"})
-		named := func(name string) backend.Backend {
-			return at(name, answering(t, "127.0.0.1:0", func([]byte) []byte { return []byte(name) }))
+	w := openUDP(t, backend.Config{}, nil, l4.Listener{Name: "l", Target: "p"})
+	named := func(name string) backend.Backend {
+		return at(name, answering(t, "127.0.0.1:0", func([]byte) []byte { return []byte(name) }))
+	}
+	backends := w.failover(named("a"), named("b"))
+	c, err := net.Dial("udp", w.address("l"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	c.SetDeadline(time.Now().Add(soon))
+	wantReply := func(want string) {
+		t.Helper()
+		reply := make([]byte, 1)
+		c.Write(reply)
+		if _, err := c.Read(reply); err != nil || string(reply) != want {
+			t.Fatalf("got %q and %v, want a reply from %s", reply, err, want)
 		}
-		backends := w.failover(named("a"), named("b"))
-		c, err := net.Dial("udp", w.address("l"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer c.Close()
-		c.SetDeadline(time.Now().Add(soon))
-		wantReply := func(want string) {
-			t.Helper()
-			reply := make([]byte, 1)
-			c.Write(reply)
-			if _, err := c.Read(reply); err != nil || string(reply) != want {
-				t.Fatalf("got %q and %v, want a reply from %s", reply, err, want)
-			}
-		}
-		wantReply("a")
-		backends.Probed(map[string]backend.Probe{"a": {Failing: true}})
-		if got := w.last(); got.Reason != backend.EvictedDown || got.Backend != "a" {
-			t.Errorf("got %+v, want the session with a to end because it is down", got)
-		}
-		wantReply("b")
-	})
+	}
+	wantReply("a")
+	backends.Probed(map[string]backend.Probe{"a": {Failing: true}})
+	if got := w.last(); got.Reason != backend.EvictedDown || got.Backend != "a" {
+		t.Errorf("got %+v, want the session with a to end because it is down", got)
+	}
+	wantReply("b")
 }
 
 func TestConnectionIsEvicted(t *testing.T) {

@@ -23,7 +23,7 @@ type Proxy struct {
 	readers     readerPool
 	buffers     bufpool.Pool[[largeBufferSize]byte] // shared by all copiers
 	loops       *tcpLoops
-	udpEngine   udpEngine
+	udpLoops    udpLoops
 	baseContext func() context.Context // returns a context that is cancelled at the end of Shutdown
 	cancel      context.CancelFunc     // cancels that context
 	serving     sync.WaitGroup         // counts accept loops, connections and sessions
@@ -53,7 +53,7 @@ func New(o Options) (*Proxy, error) {
 		opts: o, log: o.Logger, baseContext: func() context.Context { return ctx }, cancel: cancel,
 		sniConfig: newSNIConfig(), loops: loops, frontends: map[bindKey]*frontend{}, flowTables: map[string]*flowTable{},
 	}
-	p.udpEngine = newUDPEngine(p)
+	p.udpLoops.running = &p.background
 	if o.Registerer != nil {
 		if err := o.Registerer.Register(newCollector(p)); err != nil {
 			cancel()
@@ -227,7 +227,7 @@ func (p *Proxy) Shutdown(ctx context.Context) error {
 	p.cancel()
 	<-ended
 	p.loops.close()
-	p.udpEngine.close()
+	p.udpLoops.close()
 	p.background.Wait()
 	return err
 }

@@ -9,7 +9,6 @@ import (
 	"syscall"
 	"time"
 
-	"meridian/gateway/backend"
 	"meridian/internal/network/udp"
 )
 
@@ -18,37 +17,13 @@ import (
 type udpPort struct {
 	proxy   *Proxy
 	address netip.AddrPort // the configured address, with the port that was actually bound
-	bound   clientSocket
+	bound   *clientSocket
 
 	mu           *sync.Mutex // guards the following fields and the sessions
 	frontend     *frontend   // its listener serves new sessions; nil if the port accepts none
 	sessions     map[udp.Peer]*session
 	queuedBytes  int  // bytes queued in all sessions
 	socketClosed bool // the socket is closed
-}
-
-// udpEngine does the socket I/O for UDP. It passes datagrams from clients to
-// udpPort.receive, and sends datagrams from backends to the clients. Linux uses event
-// loops (udploop_linux.go), and other systems use goroutines (udpplain.go).
-type udpEngine interface {
-	// listen binds a socket for u. It sets u.bound and u.mu before it delivers the first
-	// datagram.
-	listen(at netip.AddrPort, u *udpPort) error
-	close()
-}
-
-// clientSocket is the socket that clients send to. Callers hold udpPort.mu.
-type clientSocket interface {
-	Addr() net.Addr
-	// connect starts forwarding datagrams from the backend connection c to the client of s.
-	connect(s *session, c *backend.Conn) (backendSocket, error)
-	close()
-}
-
-// backendSocket is the socket through which one session sends to its backend.
-type backendSocket interface {
-	send(datagram []byte) error // does not block
-	close()
 }
 
 const (
@@ -69,7 +44,7 @@ func (p *Proxy) listenUDP(f *frontend) (socket, error) {
 		}
 	}
 	u := &udpPort{proxy: p, frontend: f, sessions: map[udp.Peer]*session{}}
-	if err := p.udpEngine.listen(f.address, u); err != nil {
+	if err := p.udpLoops.listen(f.address, u); err != nil {
 		return nil, err
 	}
 	u.address = netip.AddrPortFrom(f.address.Addr(), addrOf(u.Addr()).Port())
@@ -78,7 +53,7 @@ func (p *Proxy) listenUDP(f *frontend) (socket, error) {
 }
 
 // Addr implements socket.
-func (u *udpPort) Addr() net.Addr { return u.bound.Addr() }
+func (u *udpPort) Addr() net.Addr { return u.bound.address }
 
 // Close implements socket. Existing sessions continue until they end normally.
 func (u *udpPort) Close() error {

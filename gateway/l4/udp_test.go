@@ -21,30 +21,18 @@ import (
 	"meridian/gateway/l4"
 )
 
-// opener starts a proxy with UDP listeners.
-type opener func(backends backend.Config, set func(*l4.Options), listeners ...l4.Listener) *world
-
-// movers runs a test with each UDP engine that this system supports.
-func movers(t *testing.T, test func(t *testing.T, open opener)) {
+// openUDP starts a proxy with UDP listeners.
+func openUDP(t *testing.T, backends backend.Config, set func(*l4.Options), listeners ...l4.Listener) *world {
 	t.Helper()
-	for name, use := range map[string]func(*l4.Proxy){"chosen": func(*l4.Proxy) {}, "plain": l4.Plain} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			test(t, func(backends backend.Config, set func(*l4.Options), listeners ...l4.Listener) *world {
-				t.Helper()
-				w := start(t, nil, set)
-				w.backends = configure(t, backends)
-				use(w.Proxy)
-				for i := range listeners {
-					listeners[i].Protocol = l4.UDP
-				}
-				if problems := w.Apply(anyPort(listeners)); len(problems) > 0 {
-					t.Fatal(problems)
-				}
-				return w
-			})
-		})
+	w := start(t, nil, set)
+	w.backends = configure(t, backends)
+	for i := range listeners {
+		listeners[i].Protocol = l4.UDP
 	}
+	if problems := w.Apply(anyPort(listeners)); len(problems) > 0 {
+		t.Fatal(problems)
+	}
+	return w
 }
 
 // to returns the configuration of one backend.
@@ -133,66 +121,62 @@ func answer(t testing.TB, c net.Conn) []byte {
 
 // TestDatagrams checks that datagrams of all sizes arrive unchanged and in order.
 func TestDatagrams(t *testing.T) {
-	movers(t, func(t *testing.T, open opener) {
-		w := open(to("echo", echoDatagrams(t)), nil, l4.Listener{Name: "l", Target: "echo"})
-		c := w.client(w.address("l"))
-		total := int64(0)
-		for _, size := range []int{0, 1, 100, 0, 1472, 1473, 9000, 65507, 2, 0} {
-			sent := make([]byte, size)
-			_, _ = rand.NewChaCha8([32]byte{byte(size)}).Read(sent)
-			if got := ask(t, c, sent); !bytes.Equal(got, sent) {
-				t.Errorf("got %d octets, want the %d that were sent", len(got), size)
-			}
-			total += int64(size)
+	w := openUDP(t, to("echo", echoDatagrams(t)), nil, l4.Listener{Name: "l", Target: "echo"})
+	c := w.client(w.address("l"))
+	total := int64(0)
+	for _, size := range []int{0, 1, 100, 0, 1472, 1473, 9000, 65507, 2, 0} {
+		sent := make([]byte, size)
+		_, _ = rand.NewChaCha8([32]byte{byte(size)}).Read(sent)
+		if got := ask(t, c, sent); !bytes.Equal(got, sent) {
+			t.Errorf("got %d octets, want the %d that were sent", len(got), size)
 		}
-		for first := 0; first < 1000; first += 100 { // so few at once that no queue is full
-			for i := range 100 {
-				if _, err := fmt.Fprint(c, first+i); err != nil {
-					t.Fatal(err)
-				}
-			}
-			for i := range 100 {
-				if got, want := string(answer(t, c)), fmt.Sprint(first+i); got != want {
-					t.Fatalf("got %s, want %s", got, want)
-				}
+		total += int64(size)
+	}
+	for first := 0; first < 1000; first += 100 { // so few at once that no queue is full
+		for i := range 100 {
+			if _, err := fmt.Fprint(c, first+i); err != nil {
+				t.Fatal(err)
 			}
 		}
-		if got := w.Status()[0]; got.Open != 1 || got.Protocol != l4.UDP {
-			t.Errorf("got %+v, want one session", got)
+		for i := range 100 {
+			if got, want := string(answer(t, c)), fmt.Sprint(first+i); got != want {
+				t.Fatalf("got %s, want %s", got, want)
+			}
 		}
-		w.cut()
-		if got := w.last(); got.Outcome != l4.OutcomeHere || got.Protocol != l4.UDP || got.Backend != "echo" || got.Reason != l4.ReasonShutdown ||
-			got.Client.String() != c.LocalAddr().String() || got.Received != got.Sent || got.Received != total+10+2*90+3*900 {
-			t.Errorf("got %+v, want all that was sent", got)
-		}
-	})
+	}
+	if got := w.Status()[0]; got.Open != 1 || got.Protocol != l4.UDP {
+		t.Errorf("got %+v, want one session", got)
+	}
+	w.cut()
+	if got := w.last(); got.Outcome != l4.OutcomeHere || got.Protocol != l4.UDP || got.Backend != "echo" || got.Reason != l4.ReasonShutdown ||
+		got.Client.String() != c.LocalAddr().String() || got.Received != got.Sent || got.Received != total+10+2*90+3*900 {
+		t.Errorf("got %+v, want all that was sent", got)
+	}
 }
 
 // TestManyClients checks that a thousand clients each get a separate session.
 func TestManyClients(t *testing.T) {
-	movers(t, func(t *testing.T, open opener) {
-		const many = 1000
-		w := open(to("echo", echoDatagrams(t)), nil, l4.Listener{Name: "l", Target: "echo"})
-		var all sync.WaitGroup
-		limit := make(chan struct{}, 50)
-		for i := range many {
-			c := w.client(w.address("l"))
-			all.Go(func() {
-				for round := range 3 {
-					limit <- struct{}{}
-					mine := fmt.Appendf(nil, "%d of %d", round, i)
-					if got := ask(t, c, mine); !bytes.Equal(got, mine) {
-						t.Errorf("got %q, want %q", got, mine)
-					}
-					<-limit
+	const many = 1000
+	w := openUDP(t, to("echo", echoDatagrams(t)), nil, l4.Listener{Name: "l", Target: "echo"})
+	var all sync.WaitGroup
+	limit := make(chan struct{}, 50)
+	for i := range many {
+		c := w.client(w.address("l"))
+		all.Go(func() {
+			for round := range 3 {
+				limit <- struct{}{}
+				mine := fmt.Appendf(nil, "%d of %d", round, i)
+				if got := ask(t, c, mine); !bytes.Equal(got, mine) {
+					t.Errorf("got %q, want %q", got, mine)
 				}
-			})
-		}
-		all.Wait()
-		if got := w.Status()[0]; got.Open != many {
-			t.Errorf("got %d sessions, want %d", got.Open, many)
-		}
-	})
+				<-limit
+			}
+		})
+	}
+	all.Wait()
+	if got := w.Status()[0]; got.Open != many {
+		t.Errorf("got %d sessions, want %d", got.Open, many)
+	}
 }
 
 // TestAskedAddress checks that on a wildcard address, replies come from the address
@@ -200,15 +184,13 @@ func TestManyClients(t *testing.T) {
 func TestAskedAddress(t *testing.T) {
 	for _, at := range []string{"0.0.0.0:0", "[::]:0"} {
 		t.Run(at, func(t *testing.T) {
-			movers(t, func(t *testing.T, open opener) {
-				w := open(to("echo", echoDatagrams(t)), nil, l4.Listener{Name: "l", Target: "echo", Addresses: []netip.AddrPort{netip.MustParseAddrPort(at)}})
-				_, port, _ := net.SplitHostPort(w.address("l"))
-				for _, to := range []string{"127.0.0.1", "127.0.0.2", "::1"} {
-					if got := ask(t, w.client(net.JoinHostPort(to, port)), []byte(to)); string(got) != to {
-						t.Errorf("got %q, want %q", got, to)
-					}
+			w := openUDP(t, to("echo", echoDatagrams(t)), nil, l4.Listener{Name: "l", Target: "echo", Addresses: []netip.AddrPort{netip.MustParseAddrPort(at)}})
+			_, port, _ := net.SplitHostPort(w.address("l"))
+			for _, to := range []string{"127.0.0.1", "127.0.0.2", "::1"} {
+				if got := ask(t, w.client(net.JoinHostPort(to, port)), []byte(to)); string(got) != to {
+					t.Errorf("got %q, want %q", got, to)
 				}
-			})
+			}
 		})
 	}
 }
@@ -216,185 +198,171 @@ func TestAskedAddress(t *testing.T) {
 // TestProxyHeaders checks that each datagram starts with a PROXY protocol header if
 // the backend is configured for it.
 func TestProxyHeaders(t *testing.T) {
-	movers(t, func(t *testing.T, open opener) {
-		seen := make(chan string, 10)
-		reads := answering(t, "127.0.0.1:0", func(d []byte) []byte {
-			h, payload, err := proxyproto.ParseUDPDatagram(d)
-			if err != nil {
-				t.Errorf("got %q: %v", d, err)
-				return nil
-			}
-			from, to, _ := h.UDPAddrs()
-			seen <- fmt.Sprint(from, to)
-			return payload
-		})
-		config := to("reads", reads)
-		config.Backends[0].ProxyProtocol = 2
-		w := open(config, nil, l4.Listener{Name: "l", Target: "reads", Addresses: []netip.AddrPort{netip.MustParseAddrPort("0.0.0.0:0")}})
-		_, port, _ := net.SplitHostPort(w.address("l"))
-		c := w.client("127.0.0.3:" + port)
-		for _, text := range []string{"one", "", "three"} {
-			if got := ask(t, c, []byte(text)); string(got) != text {
-				t.Errorf("got %q, want %q", got, text)
-			}
-			if got, want := <-seen, fmt.Sprint(c.LocalAddr(), c.RemoteAddr()); got != want {
-				t.Errorf("got header %s, want %s", got, want)
-			}
+	seen := make(chan string, 10)
+	reads := answering(t, "127.0.0.1:0", func(d []byte) []byte {
+		h, payload, err := proxyproto.ParseUDPDatagram(d)
+		if err != nil {
+			t.Errorf("got %q: %v", d, err)
+			return nil
 		}
+		from, to, _ := h.UDPAddrs()
+		seen <- fmt.Sprint(from, to)
+		return payload
 	})
+	config := to("reads", reads)
+	config.Backends[0].ProxyProtocol = 2
+	w := openUDP(t, config, nil, l4.Listener{Name: "l", Target: "reads", Addresses: []netip.AddrPort{netip.MustParseAddrPort("0.0.0.0:0")}})
+	_, port, _ := net.SplitHostPort(w.address("l"))
+	c := w.client("127.0.0.3:" + port)
+	for _, text := range []string{"one", "", "three"} {
+		if got := ask(t, c, []byte(text)); string(got) != text {
+			t.Errorf("got %q, want %q", got, text)
+		}
+		if got, want := <-seen, fmt.Sprint(c.LocalAddr(), c.RemoteAddr()); got != want {
+			t.Errorf("got header %s, want %s", got, want)
+		}
+	}
 }
 
 // TestIdleSession checks that a session ends after the idle timeout, and that empty
 // datagrams count as activity.
 func TestIdleSession(t *testing.T) {
-	movers(t, func(t *testing.T, open opener) {
-		const idle = time.Second
-		w := open(to("echo", echoDatagrams(t)), nil, l4.Listener{Name: "l", Target: "echo", Idle: idle})
-		c := w.client(w.address("l"))
-		begin := time.Now()
-		for time.Since(begin) < 2*idle {
-			ask(t, c, nil)
-		}
-		busy := time.Since(begin)
-		if got := w.last(); got.Reason != "" || got.Outcome != l4.OutcomeHere || got.Duration < busy+idle/2 {
-			t.Errorf("got %+v, want an end %v after the last datagram", got, idle)
-		}
-		if got := ask(t, c, []byte("again")); string(got) != "again" {
-			t.Errorf("got %q", got)
-		}
-	})
+	const idle = time.Second
+	w := openUDP(t, to("echo", echoDatagrams(t)), nil, l4.Listener{Name: "l", Target: "echo", Idle: idle})
+	c := w.client(w.address("l"))
+	begin := time.Now()
+	for time.Since(begin) < 2*idle {
+		ask(t, c, nil)
+	}
+	busy := time.Since(begin)
+	if got := w.last(); got.Reason != "" || got.Outcome != l4.OutcomeHere || got.Duration < busy+idle/2 {
+		t.Errorf("got %+v, want an end %v after the last datagram", got, idle)
+	}
+	if got := ask(t, c, []byte("again")); string(got) != "again" {
+		t.Errorf("got %q", got)
+	}
 }
 
 // TestSessionLimit checks that at the limit, datagrams from new clients are dropped
 // and counted.
 func TestSessionLimit(t *testing.T) {
-	movers(t, func(t *testing.T, open opener) {
-		w := open(to("echo", echoDatagrams(t)), func(o *l4.Options) { o.Limits.Connections = 1 }, l4.Listener{Name: "l", Target: "echo"})
-		first, second := w.client(w.address("l")), w.client(w.address("l"))
-		ask(t, first, []byte("first"))
-		_, _ = second.Write([]byte("second"))
-		ask(t, first, []byte("again"))
-		if got := w.Status()[0]; got.Open != 1 || got.Reasons[l4.ReasonOverload] != 1 || got.Outcomes[l4.OutcomeRefused] != 1 {
-			t.Errorf("got %+v, want one session and one refusal", got)
-		}
-	})
+	w := openUDP(t, to("echo", echoDatagrams(t)), func(o *l4.Options) { o.Limits.Connections = 1 }, l4.Listener{Name: "l", Target: "echo"})
+	first, second := w.client(w.address("l")), w.client(w.address("l"))
+	ask(t, first, []byte("first"))
+	_, _ = second.Write([]byte("second"))
+	ask(t, first, []byte("again"))
+	if got := w.Status()[0]; got.Open != 1 || got.Reasons[l4.ReasonOverload] != 1 || got.Outcomes[l4.OutcomeRefused] != 1 {
+		t.Errorf("got %+v, want one session and one refusal", got)
+	}
 }
 
 // TestDeadBackend checks that when a backend is gone, the client's next datagram goes
 // to another.
 func TestDeadBackend(t *testing.T) {
-	movers(t, func(t *testing.T, open opener) {
-		named := func(name string) *net.UDPConn {
-			return answering(t, "127.0.0.1:0", func([]byte) []byte { return []byte(name) })
+	named := func(name string) *net.UDPConn {
+		return answering(t, "127.0.0.1:0", func([]byte) []byte { return []byte(name) })
+	}
+	servers := map[string]*net.UDPConn{"a": named("a"), "b": named("b")}
+	config := backend.Config{
+		Backends: []backend.Backend{at("a", servers["a"]), at("b", servers["b"])},
+		Pools:    []backend.Pool{{Name: "both", Members: []backend.Member{{Backend: "a"}, {Backend: "b"}}}},
+	}
+	for i := range config.Backends {
+		config.Backends[i].Breaker = &breaker.Rule{
+			Count: 1, Interval: time.Minute, TripDuration: time.Hour, Reasons: breaker.Reasons(breaker.BackendConnectionFailure),
 		}
-		servers := map[string]*net.UDPConn{"a": named("a"), "b": named("b")}
-		config := backend.Config{
-			Backends: []backend.Backend{at("a", servers["a"]), at("b", servers["b"])},
-			Pools:    []backend.Pool{{Name: "both", Members: []backend.Member{{Backend: "a"}, {Backend: "b"}}}},
+	}
+	w := openUDP(t, config, nil, l4.Listener{Name: "l", Target: "both"})
+	c := w.client(w.address("l"))
+	old := string(ask(t, c, []byte("who")))
+	for range 10 {
+		if got := string(ask(t, c, []byte("who"))); got != old {
+			t.Fatalf("got %s after %s, want the same for all the session", got, old)
 		}
-		for i := range config.Backends {
-			config.Backends[i].Breaker = &breaker.Rule{
-				Count: 1, Interval: time.Minute, TripDuration: time.Hour, Reasons: breaker.Reasons(breaker.BackendConnectionFailure),
-			}
-		}
-		w := open(config, nil, l4.Listener{Name: "l", Target: "both"})
-		c := w.client(w.address("l"))
-		old := string(ask(t, c, []byte("who")))
-		for range 10 {
-			if got := string(ask(t, c, []byte("who"))); got != old {
-				t.Fatalf("got %s after %s, want the same for all the session", got, old)
-			}
-		}
-		servers[old].Close()
-		_, _ = c.Write([]byte("lost"))
-		if got := w.last(); got.Reason != l4.ReasonBackendReset || !errors.Is(got.Err, syscall.ECONNREFUSED) || got.Backend != old {
-			t.Errorf("got %+v, want that %s refused", got, old)
-		}
-		if got := string(ask(t, c, []byte("who"))); got == old || servers[got] == nil {
-			t.Errorf("got %q, want the other one than %q", got, old)
-		}
-	})
+	}
+	servers[old].Close()
+	_, _ = c.Write([]byte("lost"))
+	if got := w.last(); got.Reason != l4.ReasonBackendReset || !errors.Is(got.Err, syscall.ECONNREFUSED) || got.Backend != old {
+		t.Errorf("got %+v, want that %s refused", got, old)
+	}
+	if got := string(ask(t, c, []byte("who"))); got == old || servers[got] == nil {
+		t.Errorf("got %q, want the other one than %q", got, old)
+	}
 }
 
 // TestNoBackend checks that a client without a backend is counted and can try again.
 func TestNoBackend(t *testing.T) {
-	movers(t, func(t *testing.T, open opener) {
-		w := open(backend.Config{}, nil, l4.Listener{Name: "l", Target: "gone"})
-		c := w.client(w.address("l"))
-		for range 2 {
-			_, _ = c.Write([]byte("hello"))
-			if got := w.last(); got.Outcome != l4.OutcomeRefused || got.Reason != l4.ReasonBackend || got.Err == nil {
-				t.Errorf("got %+v", got)
-			}
+	w := openUDP(t, backend.Config{}, nil, l4.Listener{Name: "l", Target: "gone"})
+	c := w.client(w.address("l"))
+	for range 2 {
+		_, _ = c.Write([]byte("hello"))
+		if got := w.last(); got.Outcome != l4.OutcomeRefused || got.Reason != l4.ReasonBackend || got.Err == nil {
+			t.Errorf("got %+v", got)
 		}
-	})
+	}
 }
 
 // TestSessionPlans checks that sessions survive a plan change, even on removed ports,
 // and that new sessions follow the new plan.
 func TestSessionPlans(t *testing.T) {
-	movers(t, func(t *testing.T, open opener) {
-		other := answering(t, "127.0.0.1:0", func([]byte) []byte { return []byte("new") })
-		w := open(backend.Config{Backends: []backend.Backend{at("echo", echoDatagrams(t)), at("new", other)}}, nil, l4.Listener{Name: "l", Target: "echo"})
-		address := w.address("l")
-		plan := func(target string) []l4.Listener {
-			return []l4.Listener{{Name: "l", Protocol: l4.UDP, Target: target, Addresses: []netip.AddrPort{netip.MustParseAddrPort(address)}}}
+	other := answering(t, "127.0.0.1:0", func([]byte) []byte { return []byte("new") })
+	w := openUDP(t, backend.Config{Backends: []backend.Backend{at("echo", echoDatagrams(t)), at("new", other)}}, nil, l4.Listener{Name: "l", Target: "echo"})
+	address := w.address("l")
+	plan := func(target string) []l4.Listener {
+		return []l4.Listener{{Name: "l", Protocol: l4.UDP, Target: target, Addresses: []netip.AddrPort{netip.MustParseAddrPort(address)}}}
+	}
+	old := w.client(address)
+	want := func(c net.Conn, want string) {
+		t.Helper()
+		if got := ask(t, c, []byte("hi")); string(got) != want {
+			t.Errorf("got %q, want %q", got, want)
 		}
-		old := w.client(address)
-		want := func(c net.Conn, want string) {
-			t.Helper()
-			if got := ask(t, c, []byte("hi")); string(got) != want {
-				t.Errorf("got %q, want %q", got, want)
-			}
+	}
+	want(old, "hi")
+	w.Apply(nil)
+	want(old, "hi")
+	late := w.client(address)
+	_, _ = late.Write([]byte("nobody serves this"))
+	want(old, "hi")
+	for range 3 {
+		if problems := w.Apply(plan("new")); len(problems) > 0 {
+			t.Fatal(problems)
 		}
-		want(old, "hi")
-		w.Apply(nil)
-		want(old, "hi")
-		late := w.client(address)
-		_, _ = late.Write([]byte("nobody serves this"))
-		want(old, "hi")
-		for range 3 {
-			if problems := w.Apply(plan("new")); len(problems) > 0 {
-				t.Fatal(problems)
-			}
-		}
-		want(old, "hi")
-		want(late, "new")
-		w.cut()
-		free, err := net.ListenPacket("udp", address)
-		if err != nil {
-			t.Fatalf("the port is not free after the end: %v", err)
-		}
-		free.Close()
-	})
+	}
+	want(old, "hi")
+	want(late, "new")
+	w.cut()
+	free, err := net.ListenPacket("udp", address)
+	if err != nil {
+		t.Fatalf("the port is not free after the end: %v", err)
+	}
+	free.Close()
 }
 
 // TestSessionDrain checks that a disabled location serves datagrams until the drain
 // time has passed.
 func TestSessionDrain(t *testing.T) {
-	movers(t, func(t *testing.T, open opener) {
-		const drain = 2 * time.Second
-		w := open(to("echo", echoDatagrams(t)), func(o *l4.Options) {
-			o.Limits.Spread = time.Millisecond
-			o.Route = func(string, string, netip.Addr) l4.Decision { return relayTo("elsewhere") }
-		}, l4.Listener{Name: "l", Target: "echo", Drain: drain})
-		since := time.Now()
-		w.Follow(l4.State{Off: true, Since: since})
-		c := w.client(w.address("l"))
-		if got := ask(t, c, []byte("hi")); string(got) != "hi" {
-			t.Errorf("got %q", got)
+	const drain = 2 * time.Second
+	w := openUDP(t, to("echo", echoDatagrams(t)), func(o *l4.Options) {
+		o.Limits.Spread = time.Millisecond
+		o.Route = func(string, string, netip.Addr) l4.Decision { return relayTo("elsewhere") }
+	}, l4.Listener{Name: "l", Target: "echo", Drain: drain})
+	since := time.Now()
+	w.Follow(l4.State{Off: true, Since: since})
+	c := w.client(w.address("l"))
+	if got := ask(t, c, []byte("hi")); string(got) != "hi" {
+		t.Errorf("got %q", got)
+	}
+	for end := time.Now().Add(soon); ; <-time.After(10 * time.Millisecond) {
+		_, _ = w.client(w.address("l")).Write([]byte("late"))
+		if got := w.Status()[0]; got.Reasons[l4.ReasonDrained] > 0 {
+			break
 		}
-		for end := time.Now().Add(soon); ; <-time.After(10 * time.Millisecond) {
-			_, _ = w.client(w.address("l")).Write([]byte("late"))
-			if got := w.Status()[0]; got.Reasons[l4.ReasonDrained] > 0 {
-				break
-			}
-			if time.Now().After(end) {
-				t.Fatal("new sessions are served for ever")
-			}
+		if time.Now().After(end) {
+			t.Fatal("new sessions are served for ever")
 		}
-		if took := time.Since(since); took < drain {
-			t.Errorf("refused after %v, want %v or more", took, drain)
-		}
-	})
+	}
+	if took := time.Since(since); took < drain {
+		t.Errorf("refused after %v, want %v or more", took, drain)
+	}
 }

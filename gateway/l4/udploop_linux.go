@@ -21,8 +21,6 @@ type udpLoops struct {
 	next    int
 }
 
-func newUDPEngine(p *Proxy) udpEngine { return &udpLoops{running: &p.background} }
-
 // udpLoop is an event loop that serves several ports in one goroutine. It forwards
 // datagrams from clients one by one, and sends datagrams to clients in batches.
 type udpLoop struct {
@@ -31,14 +29,15 @@ type udpLoop struct {
 	mu          sync.Mutex         // shared by all its ports
 	sockets     map[int32]readable // by file descriptor
 	batch       *udp.Batch         // datagrams received from clients, or waiting to be sent to them
-	batchSocket *loopClientSocket  // socket from which batch is to be sent; nil if nothing is pending
+	batchSocket *clientSocket      // socket from which batch is to be sent; nil if nothing is pending
 }
 
 // readable is a socket in a udpLoop. The loop calls onReadable with mu held when the
 // socket has data.
 type readable interface{ onReadable() }
 
-// listen implements udpEngine. The caller holds Proxy.mu.
+// listen binds a socket for u, and sets u.bound and u.mu before it delivers the first datagram. The caller
+// holds Proxy.mu.
 func (s *udpLoops) listen(at netip.AddrPort, u *udpPort) error {
 	if len(s.all) < runtime.GOMAXPROCS(0) {
 		poll, err := newPoller()
@@ -71,7 +70,7 @@ func (l *udpLoop) listen(at netip.AddrPort, u *udpPort) error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	bound := &loopClientSocket{loop: l, fd: fd, port: u, address: c.LocalAddr()}
+	bound := &clientSocket{loop: l, fd: fd, port: u, address: c.LocalAddr()}
 	u.mu, u.bound = &l.mu, bound
 	return l.add(fd, bound)
 }
@@ -112,25 +111,22 @@ func (l *udpLoop) flush() {
 	}
 }
 
-// loopClientSocket implements clientSocket for a udpLoop.
-type loopClientSocket struct {
+// clientSocket is the socket that clients send to. Callers hold udpPort.mu.
+type clientSocket struct {
 	loop    *udpLoop
 	fd      int
 	port    *udpPort
 	address net.Addr
 }
 
-// Addr implements clientSocket.
-func (c *loopClientSocket) Addr() net.Addr { return c.address }
-
-func (c *loopClientSocket) close() {
+func (c *clientSocket) close() {
 	c.loop.flush()
 	c.loop.remove(c.fd)
 }
 
 const clientBatchSize = 32 // datagrams read from a client socket per event
 
-func (c *loopClientSocket) onReadable() {
+func (c *clientSocket) onReadable() {
 	b := c.loop.batch
 	c.loop.flush()
 	_ = b.Receive(c.fd, clientBatchSize) // only this loop reads the socket, and an unconnected socket reports no errors
@@ -140,30 +136,30 @@ func (c *loopClientSocket) onReadable() {
 	b.Clear()
 }
 
-// connect implements clientSocket.
-func (c *loopClientSocket) connect(s *session, to *backend.Conn) (backendSocket, error) {
+// connect starts forwarding datagrams from a backend connection to the client of s.
+func (c *clientSocket) connect(s *session, to *backend.Conn) (*backendSocket, error) {
 	socket, header := to.Datagrams()
 	fd, err := udp.Detach(socket)
 	if err != nil {
 		return nil, err
 	}
 	_ = socket.Close()
-	b := &loopBackendSocket{clients: c, fd: fd, header: header, session: s}
+	b := &backendSocket{clients: c, fd: fd, header: header, session: s}
 	return b, c.loop.add(fd, b)
 }
 
-// loopBackendSocket implements backendSocket for a udpLoop.
-type loopBackendSocket struct {
-	clients *loopClientSocket
+// backendSocket is the socket through which one session sends to its backend.
+type backendSocket struct {
+	clients *clientSocket
 	fd      int
 	header  []byte // PROXY protocol header that precedes each datagram, or nil
 	session *session
 }
 
-func (b *loopBackendSocket) close() { b.clients.loop.remove(b.fd) }
+func (b *backendSocket) close() { b.clients.loop.remove(b.fd) }
 
-// send implements backendSocket.
-func (b *loopBackendSocket) send(datagram []byte) (err error) {
+// send does not block.
+func (b *backendSocket) send(datagram []byte) (err error) {
 	if b.header != nil {
 		_, err = unix.Writev(b.fd, [][]byte{b.header, datagram})
 	} else {
@@ -174,7 +170,7 @@ func (b *loopBackendSocket) send(datagram []byte) (err error) {
 
 const backendBatchSize = 8 // datagrams read from a backend socket per event
 
-func (b *loopBackendSocket) onReadable() {
+func (b *backendSocket) onReadable() {
 	err := b.receive()
 	if isUnreachable(err) {
 		_ = b.receive() // forward the datagrams that arrived before the error
@@ -183,7 +179,7 @@ func (b *loopBackendSocket) onReadable() {
 }
 
 // receive adds datagrams from the backend to the batch for the clients.
-func (b *loopBackendSocket) receive() error {
+func (b *backendSocket) receive() error {
 	l := b.clients.loop
 	if l.batchSocket != b.clients || l.batch.Full() {
 		l.flush()

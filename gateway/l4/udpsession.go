@@ -23,9 +23,9 @@ type session struct {
 	backendConn *backend.Conn // set by open
 
 	// The remaining fields are guarded by udpPort.mu.
-	upstream    backendSocket // nil until the backend is connected
-	queue       [][]byte      // datagrams that arrived before that
-	queuedBytes int           // total cost of queue in bytes
+	upstream    *backendSocket // nil until the backend is connected
+	queue       [][]byte       // datagrams that arrived before that
+	queuedBytes int            // total cost of queue in bytes
 	stopped     bool
 	reason      Reason
 	err         error

@@ -12,7 +12,7 @@ import (
 )
 
 // Bind prepares a command that has not started: it gets a process group of its
-// own, which the terminal's Ctrl-C does not reach and Signal does, and on Linux
+// own, which the terminal's Ctrl-C does not reach and Signal does, and
 // it is killed when this process dies. Programs that it starts itself are not;
 // a script replaces itself by the last one (exec).
 func Bind(cmd *exec.Cmd) {

@@ -121,9 +121,6 @@ func TestSupervisorIsNotInherited(t *testing.T) {
 // TestStarterKilled: who is killed takes its programs with it, and until they
 // have ended nobody else writes their log.
 func TestStarterKilled(t *testing.T) {
-	if runtime.GOOS != "linux" {
-		t.Skip("only Linux kills what a dead process has started")
-	}
 	log := filepath.Join(t.TempDir(), "log")
 	other := exec.Command(os.Args[0])
 	other.Env = append(os.Environ(), starter+"="+log)

@@ -7,7 +7,6 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/netip"
-	"runtime"
 	"slices"
 	"strings"
 	"syscall"
@@ -59,7 +58,7 @@ func choosePorts(o *Options) error {
 	if len(refused) == 0 {
 		return nil
 	}
-	return errors.New(advice(refused, flags, runtime.GOOS))
+	return errors.New(advice(refused, flags))
 }
 
 // refusedPort reports whether choosing another port would help.
@@ -125,12 +124,12 @@ func bind(network, address string) (err error) {
 
 // advice explains how to fix the bind failures. flags are the command-line flags that
 // select other ports.
-func advice(refused []bindFailure, flags []string, goos string) string {
+func advice(refused []bindFailure, flags []string) string {
 	var lines, missing []string
 	for _, r := range refused {
 		switch {
 		case errors.Is(r.err, syscall.EADDRNOTAVAIL):
-			missing = append(missing, "    "+addAddress(r.addr, goos))
+			missing = append(missing, fmt.Sprintf("    sudo ip address add %s/32 dev lo", r.addr))
 		case errors.Is(r.err, syscall.EADDRINUSE):
 			lines = append(lines, fmt.Sprintf("%s port %d on %s is in use by another program", r.network, r.port, r.addr))
 		default:
@@ -145,14 +144,6 @@ func advice(refused []bindFailure, flags []string, goos string) string {
 		lines = append(lines, "the demo needs more loopback addresses on this machine; to add them, run:")
 	}
 	return strings.Join(append(lines, missing...), "\n")
-}
-
-// addAddress returns the shell command that adds a loopback address.
-func addAddress(a netip.Addr, goos string) string {
-	if goos == "linux" {
-		return fmt.Sprintf("sudo ip address add %s/32 dev lo", a)
-	}
-	return fmt.Sprintf("sudo ifconfig lo0 alias %s up", a)
 }
 
 // alternativePort suggests an unprivileged port to use instead of port.

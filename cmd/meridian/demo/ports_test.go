@@ -58,17 +58,12 @@ func TestAdvice(t *testing.T) {
 		return bindFailure{"udp", netip.MustParseAddr(a), 5300, &net.OpError{Op: "listen", Err: os.NewSyscallError("bind", syscall.EADDRNOTAVAIL)}}
 	}
 	refused := []bindFailure{missing("127.0.2.1"), missing("127.0.1.1"), missing("127.0.1.1")}
-	for goos, want := range map[string]string{
-		"darwin": "to add them, run:\n    sudo ifconfig lo0 alias 127.0.1.1 up\n    sudo ifconfig lo0 alias 127.0.2.1 up",
-		"linux":  "to add them, run:\n    sudo ip address add 127.0.1.1/32 dev lo\n    sudo ip address add 127.0.2.1/32 dev lo",
-	} {
-		got := advice(refused, nil, goos)
-		if !strings.HasSuffix(got, want) || strings.Contains(got, "to use other ports") {
-			t.Errorf("%s: got %q, want it to end in %q", goos, got, want)
-		}
+	const want = "to add them, run:\n    sudo ip address add 127.0.1.1/32 dev lo\n    sudo ip address add 127.0.2.1/32 dev lo"
+	if got := advice(refused, nil); !strings.HasSuffix(got, want) || strings.Contains(got, "to use other ports") {
+		t.Errorf("got %q, want it to end in %q", got, want)
 	}
 	privileged := bindFailure{"tcp", netip.MustParseAddr("127.0.1.1"), 80, os.ErrPermission}
-	if got := advice([]bindFailure{privileged}, []string{"--gateway-port 15300"}, "linux"); !strings.Contains(got, "cannot bind tcp port 80 on 127.0.1.1: permission denied") || !strings.Contains(got, "--gateway-port 15300") {
+	if got := advice([]bindFailure{privileged}, []string{"--gateway-port 15300"}); !strings.Contains(got, "cannot bind tcp port 80 on 127.0.1.1: permission denied") || !strings.Contains(got, "--gateway-port 15300") {
 		t.Errorf("got %q, want the cause and the flag", got)
 	}
 }

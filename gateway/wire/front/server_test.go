@@ -9,7 +9,6 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -98,9 +97,6 @@ func TestTLS(t *testing.T) {
 // that they still serve requests, notice a disconnect and close on Shutdown.
 func TestParking(t *testing.T) {
 	t.Parallel()
-	if runtime.GOOS != "linux" {
-		t.Skip("connections are parked only on Linux")
-	}
 	plainAndTLS(t, func() *http.Server { return configFor(echo) }, func(t *testing.T, s *Server, connect func() *client) {
 		clients := []*client{connect(), connect(), connect()}
 		for round := range 3 {

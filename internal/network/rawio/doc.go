@@ -7,6 +7,5 @@
 // about as much as parsing the request. Calls on a non-blocking socket never block, so the
 // notifications are unnecessary.
 //
-// On systems other than Linux, and with the race detector, ordinary system calls are
-// used.
+// With the race detector, ordinary system calls are used.
 package rawio

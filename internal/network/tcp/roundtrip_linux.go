@@ -9,9 +9,6 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// HasRoundTrip reports whether RoundTrip works on this system.
-const HasRoundTrip = true
-
 // RoundTrip returns the lowest round-trip time that the kernel has seen on an
 // accepted connection in the last few minutes. Unlike the average, it includes
 // neither queueing nor delayed acknowledgements. The result is false if the kernel

@@ -14,7 +14,7 @@ const checksPerTimeout = 5
 // other than Linux or for connections that are not TCP.
 func Watch(c net.Conn, timeout time.Duration) {
 	t, ok := c.(*net.TCPConn)
-	if !ok || !supported {
+	if !ok {
 		return
 	}
 	if raw, err := t.SyscallConn(); err == nil {

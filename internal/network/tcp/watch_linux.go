@@ -2,8 +2,6 @@ package tcp
 
 import "golang.org/x/sys/unix"
 
-const supported = true
-
 // maxUnanswered is the number of unanswered zero-window probes at which a peer is considered
 // unresponsive. It allows for one probe in flight and one lost.
 const maxUnanswered = 3

@@ -25,10 +25,10 @@ const (
 	drainTime = 500 * time.Millisecond
 )
 
-// batched is a Socket that reads and writes many datagrams with one system call (recvmmsg(2),
+// Socket is a UDP socket that reads and writes many datagrams with one system call (recvmmsg(2),
 // sendmmsg(2)). Serve blocks in the system call instead of using Go's network poller, because a
 // wake-up through the poller would cost more than handling the query.
-type batched struct {
+type Socket struct {
 	fd       int
 	addr     netip.AddrPort
 	maxReply int
@@ -41,13 +41,14 @@ type batched struct {
 	lost    uint64 // final drop count, saved by Close
 }
 
-func openBatched(o Options) (Socket, error) {
+// Open opens a socket. The kernel balances datagrams across those that are bound to the same address.
+func Open(o Options) (*Socket, error) {
 	conn, err := listen(familyOf(o.Addr), o)
 	if err != nil {
 		return nil, err
 	}
 	defer conn.Close()
-	s := &batched{addr: boundTo(o.Addr, conn), maxReply: o.MaxReply}
+	s := &Socket{addr: boundTo(o.Addr, conn), maxReply: o.MaxReply}
 	if s.fd, err = Detach(conn); err != nil {
 		return nil, err
 	}
@@ -63,17 +64,22 @@ func openBatched(o Options) (Socket, error) {
 	return s, nil
 }
 
-func (s *batched) Addr() netip.AddrPort { return s.addr }
-func (s *batched) Unsent() uint64       { return s.unsent.Load() }
+// Addr returns the local address, including the port that was actually bound.
+func (s *Socket) Addr() netip.AddrPort { return s.addr }
 
-func (s *batched) Close() error {
+// Unsent is the number of replies that the system did not accept.
+func (s *Socket) Unsent() uint64 { return s.unsent.Load() }
+
+// Close closes the socket. It must not be called while Serve is running.
+func (s *Socket) Close() error {
 	s.closing.Lock()
 	defer s.closing.Unlock()
 	s.lost, s.closed = s.drops(), true
 	return unix.Close(s.fd)
 }
 
-func (s *batched) Lost() uint64 {
+// Lost is the number of datagrams that were dropped because the socket's buffer was full.
+func (s *Socket) Lost() uint64 {
 	s.closing.Lock()
 	defer s.closing.Unlock()
 	if s.closed {
@@ -83,7 +89,7 @@ func (s *batched) Lost() uint64 {
 }
 
 // drops returns the kernel's count of dropped datagrams, the last field of SO_MEMINFO (socket(7)).
-func (s *batched) drops() uint64 {
+func (s *Socket) drops() uint64 {
 	var info [9]uint32
 	size := uint32(unsafe.Sizeof(info))
 	_, _, errno := unix.Syscall6(unix.SYS_GETSOCKOPT, uintptr(s.fd), unix.SOL_SOCKET, unix.SO_MEMINFO,
@@ -94,17 +100,19 @@ func (s *batched) drops() uint64 {
 	return uint64(info[8])
 }
 
-// Stop connects the socket to its own address, so that the kernel no longer delivers datagrams from
+// Stop asks Serve to return. It may be called before Serve and more than once.
+//
+// It connects the socket to its own address, so that the kernel no longer delivers datagrams from
 // clients to it. New datagrams go to another process that shares the port, or cause an ICMP error
 // if there is none. Datagrams that are already queued are still answered.
-func (s *batched) Stop() {
+func (s *Socket) Stop() {
 	_ = s.connectToItself() // on failure, datagrams that arrive just before Close are lost
 	by := time.Now().Add(drainTime)
 	s.drainBy.CompareAndSwap(nil, &by)
 	_ = unix.Shutdown(s.fd, unix.SHUT_RD) // wakes Serve
 }
 
-func (s *batched) connectToItself() error {
+func (s *Socket) connectToItself() error {
 	own, err := unix.Getsockname(s.fd)
 	if err != nil {
 		return err
@@ -122,7 +130,9 @@ func (s *batched) connectToItself() error {
 	return unix.Connect(s.fd, own)
 }
 
-func (s *batched) Later() func(reply []byte) {
+// Later returns a function that sends the reply to the current datagram asynchronously. Call Later only from
+// the Answer callback, which must then append no reply. Any goroutine may call the result until the socket is closed.
+func (s *Socket) Later() func(reply []byte) {
 	b := s.batch
 	to, size := b.from[b.at], b.in[b.at].header.Namelen
 	control := replyControl(bytes.Clone(b.control[b.at][:b.in[b.at].header.Controllen]))
@@ -135,7 +145,9 @@ func (s *batched) Later() func(reply []byte) {
 	}
 }
 
-func (s *batched) Serve(answer Answer) {
+// Serve answers datagrams until Stop is called and the queue is drained. Socket errors do not end it.
+// It must be called only once.
+func (s *Socket) Serve(answer Answer) {
 	b := newBatch(s.maxReply)
 	s.batch = b
 	var errors errorCount

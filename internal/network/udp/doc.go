@@ -9,8 +9,5 @@
 //
 // After Stop, datagrams that have already arrived are still answered.
 //
-// On Linux, the loop reads and writes many datagrams per system call, on a thread that
-// blocks in the kernel (batched_linux.go). On other systems it handles one datagram at
-// a time (portable.go). Open chooses the implementation, and the same tests run against
-// both.
+// The loop reads and writes many datagrams per system call, on a thread that blocks in the kernel.
 package udp

@@ -22,20 +22,5 @@ func Listen(addr netip.AddrPort, receiveBuffer int) (*net.UDPConn, error) {
 	return listen("udp", Options{Addr: addr, ReceiveBuffer: receiveBuffer, exclusive: true})
 }
 
-// Read reads a datagram.
-func Read(c *net.UDPConn, b []byte) (n int, from Peer, err error) {
-	var control [maxControl]byte
-	n, size, _, addr, err := c.ReadMsgUDPAddrPort(b, control[:])
-	from.Addr = addr
-	from.saveControl(control[:size])
-	return n, from, err
-}
-
-// Write sends a datagram.
-func Write(c *net.UDPConn, b []byte, to *Peer) error {
-	_, _, err := c.WriteMsgUDPAddrPort(b, to.control[:to.size], to.Addr)
-	return err
-}
-
 // saveControl saves the part of a datagram's control message that replies need.
 func (p *Peer) saveControl(control []byte) { p.size = uint8(copy(p.control[:], replyControl(control))) }

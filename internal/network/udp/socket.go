@@ -7,28 +7,6 @@ import (
 	"time"
 )
 
-// Socket is a UDP socket with the loop that answers its datagrams.
-type Socket interface {
-	// Addr returns the local address, including the port that was actually bound.
-	Addr() netip.AddrPort
-	// Serve answers datagrams until Stop is called and the queue is drained. Socket errors do not
-	// end it. It must be called only once.
-	Serve(Answer)
-	// Later returns a function that sends the reply to the current datagram asynchronously. Call
-	// Later only from the Answer callback, which must then append no reply. Any goroutine may call
-	// the returned function until the socket is closed.
-	Later() func(reply []byte)
-	// Stop asks Serve to return. It may be called before Serve and more than once.
-	Stop()
-	// Close closes the socket. It must not be called while Serve is running.
-	Close() error
-	// Lost is the number of datagrams dropped because the socket's buffer was
-	// full, as far as the system reports it.
-	Lost() uint64
-	// Unsent is the number of replies that the system did not accept.
-	Unsent() uint64
-}
-
 // Answer is the callback that handles one datagram. It appends the reply, if any, to dst and
 // returns the extended slice. It must not retain either slice. now is the time at which the
 // datagram was read.

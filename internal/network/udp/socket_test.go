@@ -12,20 +12,6 @@ import (
 
 const patience = 5 * time.Second
 
-// implementation is a Socket under test.
-type implementation struct {
-	name string
-	open func(Options) (Socket, error)
-}
-
-// each runs a test with every implementation that this system has.
-func each(t *testing.T, test func(t *testing.T, open func(Options) (Socket, error))) {
-	t.Helper()
-	for _, i := range []implementation{{"portable", openPortable}, {"chosen", Open}} {
-		t.Run(i.name, func(t *testing.T) { test(t, i.open) })
-	}
-}
-
 func options(addr string) Options {
 	return Options{Addr: netip.MustParseAddrPort(addr), ReceiveBuffer: 1 << 20, MaxReply: 512}
 }
@@ -36,9 +22,9 @@ func echo(dst, datagram []byte, _ netip.AddrPort, _ time.Time) []byte {
 }
 
 // serve opens a socket and answers on it until the test ends.
-func serve(t *testing.T, open func(Options) (Socket, error), o Options, answer Answer) Socket {
+func serve(t *testing.T, o Options, answer Answer) *Socket {
 	t.Helper()
-	s, err := open(o)
+	s, err := Open(o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -88,165 +74,153 @@ func read(t *testing.T, conn *net.UDPConn) string {
 
 // Concurrent clients each receive their own replies.
 func TestAnswers(t *testing.T) {
-	each(t, func(t *testing.T, open func(Options) (Socket, error)) {
-		for _, at := range []string{"127.0.0.1:0", "[::1]:0"} {
-			reported := make(chan netip.AddrPort, 1)
-			s := serve(t, open, options(at), func(dst, datagram []byte, from netip.AddrPort, now time.Time) []byte {
-				select {
-				case reported <- from:
-				default:
-				}
-				if string(datagram) == "silence" || time.Since(now) > time.Minute {
-					return dst
-				}
-				return echo(dst, datagram, from, now)
-			})
-			var clients sync.WaitGroup
-			for c := range 8 {
-				conn := dial(t, s.Addr())
-				clients.Go(func() {
-					for i := range 200 {
-						text := fmt.Sprint(c, "/", i)
-						if _, err := conn.Write([]byte("silence")); err != nil {
-							t.Error(err)
-						}
-						if got := exchange(t, conn, text); got != text+text {
-							t.Errorf("got %q, want %q twice", got, text)
-						}
-					}
-				})
+	for _, at := range []string{"127.0.0.1:0", "[::1]:0"} {
+		reported := make(chan netip.AddrPort, 1)
+		s := serve(t, options(at), func(dst, datagram []byte, from netip.AddrPort, now time.Time) []byte {
+			select {
+			case reported <- from:
+			default:
 			}
-			clients.Wait()
-			if from := <-reported; from.Addr() != s.Addr().Addr() || from.Port() == 0 {
-				t.Errorf("got a client at %v, want one at %v", from, s.Addr().Addr())
-			}
-		}
-	})
-}
-
-// On a wildcard address, replies come from the address that was queried (RFC 2181 §4).
-func TestReplySourceAddress(t *testing.T) {
-	each(t, func(t *testing.T, open func(Options) (Socket, error)) {
-		for at, asked := range map[string][]string{"0.0.0.0:0": {"127.0.0.1", "127.0.0.2", "127.1.2.3"}, "[::]:0": {"::1"}} {
-			s := serve(t, open, options(at), echo)
-			for _, addr := range asked {
-				if got := exchange(t, dial(t, netip.AddrPortFrom(netip.MustParseAddr(addr), s.Addr().Port())), "x"); got != "xx" {
-					t.Errorf("%s: got %q", addr, got)
-				}
-			}
-		}
-	})
-}
-
-// A deferred reply has the right source and destination, even on a wildcard address.
-func TestLater(t *testing.T) {
-	each(t, func(t *testing.T, open func(Options) (Socket, error)) {
-		var s Socket
-		late := make(chan func([]byte), 1)
-		opened := make(chan struct{})
-		s = serve(t, open, options("0.0.0.0:0"), func(dst, datagram []byte, from netip.AddrPort, now time.Time) []byte {
-			<-opened
-			if string(datagram) == "late" {
-				late <- s.Later()
+			if string(datagram) == "silence" || time.Since(now) > time.Minute {
 				return dst
 			}
 			return echo(dst, datagram, from, now)
 		})
-		close(opened)
-		to := netip.AddrPortFrom(netip.MustParseAddr("127.0.0.2"), s.Addr().Port())
-		first, second := dial(t, to), dial(t, to)
-		if _, err := first.Write([]byte("late")); err != nil {
-			t.Fatal(err)
+		var clients sync.WaitGroup
+		for c := range 8 {
+			conn := dial(t, s.Addr())
+			clients.Go(func() {
+				for i := range 200 {
+					text := fmt.Sprint(c, "/", i)
+					if _, err := conn.Write([]byte("silence")); err != nil {
+						t.Error(err)
+					}
+					if got := exchange(t, conn, text); got != text+text {
+						t.Errorf("got %q, want %q twice", got, text)
+					}
+				}
+			})
 		}
-		send := <-late
-		if got := exchange(t, second, "b"); got != "bb" {
-			t.Errorf("meanwhile: got %q, want bb", got)
+		clients.Wait()
+		if from := <-reported; from.Addr() != s.Addr().Addr() || from.Port() == 0 {
+			t.Errorf("got a client at %v, want one at %v", from, s.Addr().Addr())
 		}
-		send([]byte("at last"))
-		if got := read(t, first); got != "at last" {
-			t.Errorf("got %q, want the late reply", got)
+	}
+}
+
+// On a wildcard address, replies come from the address that was queried (RFC 2181 §4).
+func TestReplySourceAddress(t *testing.T) {
+	for at, asked := range map[string][]string{"0.0.0.0:0": {"127.0.0.1", "127.0.0.2", "127.1.2.3"}, "[::]:0": {"::1"}} {
+		s := serve(t, options(at), echo)
+		for _, addr := range asked {
+			if got := exchange(t, dial(t, netip.AddrPortFrom(netip.MustParseAddr(addr), s.Addr().Port())), "x"); got != "xx" {
+				t.Errorf("%s: got %q", addr, got)
+			}
 		}
+	}
+}
+
+// A deferred reply has the right source and destination, even on a wildcard address.
+func TestLater(t *testing.T) {
+	var s *Socket
+	late := make(chan func([]byte), 1)
+	opened := make(chan struct{})
+	s = serve(t, options("0.0.0.0:0"), func(dst, datagram []byte, from netip.AddrPort, now time.Time) []byte {
+		<-opened
+		if string(datagram) == "late" {
+			late <- s.Later()
+			return dst
+		}
+		return echo(dst, datagram, from, now)
 	})
+	close(opened)
+	to := netip.AddrPortFrom(netip.MustParseAddr("127.0.0.2"), s.Addr().Port())
+	first, second := dial(t, to), dial(t, to)
+	if _, err := first.Write([]byte("late")); err != nil {
+		t.Fatal(err)
+	}
+	send := <-late
+	if got := exchange(t, second, "b"); got != "bb" {
+		t.Errorf("meanwhile: got %q, want bb", got)
+	}
+	send([]byte("at last"))
+	if got := read(t, first); got != "at last" {
+		t.Errorf("got %q, want the late reply", got)
+	}
 }
 
 // An oversized reply is counted as unsent, and the rest of its batch is sent.
 func TestLongReply(t *testing.T) {
-	each(t, func(t *testing.T, open func(Options) (Socket, error)) {
-		s := serve(t, open, options("127.0.0.1:0"), func(dst, datagram []byte, _ netip.AddrPort, _ time.Time) []byte {
-			if string(datagram) == "long" {
-				return append(dst, make([]byte, 1<<16)...)
-			}
-			return append(dst, datagram...)
-		})
-		conn := dial(t, s.Addr())
-		for i := range 50 {
-			if _, err := conn.Write([]byte("long")); err != nil {
-				t.Fatal(err)
-			}
-			if got, want := exchange(t, conn, fmt.Sprint(i)), fmt.Sprint(i); got != want {
-				t.Fatalf("got %q, want %q", got, want)
-			}
+	s := serve(t, options("127.0.0.1:0"), func(dst, datagram []byte, _ netip.AddrPort, _ time.Time) []byte {
+		if string(datagram) == "long" {
+			return append(dst, make([]byte, 1<<16)...)
 		}
-		exchange(t, conn, "the loop has counted what came before")
-		if got := s.Unsent(); got != 50 {
-			t.Errorf("got %d replies unsent, want 50", got)
-		}
+		return append(dst, datagram...)
 	})
+	conn := dial(t, s.Addr())
+	for i := range 50 {
+		if _, err := conn.Write([]byte("long")); err != nil {
+			t.Fatal(err)
+		}
+		if got, want := exchange(t, conn, fmt.Sprint(i)), fmt.Sprint(i); got != want {
+			t.Fatalf("got %q, want %q", got, want)
+		}
+	}
+	exchange(t, conn, "the loop has counted what came before")
+	if got := s.Unsent(); got != 50 {
+		t.Errorf("got %d replies unsent, want 50", got)
+	}
 }
 
 // Queued datagrams are answered after Stop, even if none had been read yet.
 func TestStopDrainsQueue(t *testing.T) {
-	each(t, func(t *testing.T, open func(Options) (Socket, error)) {
-		s, err := open(options("127.0.0.1:0"))
-		if err != nil {
+	s, err := Open(options("127.0.0.1:0"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	conn := dial(t, s.Addr())
+	const sent = 100
+	for range sent {
+		if _, err := conn.Write([]byte("x")); err != nil {
 			t.Fatal(err)
 		}
-		conn := dial(t, s.Addr())
-		const sent = 100
-		for range sent {
-			if _, err := conn.Write([]byte("x")); err != nil {
-				t.Fatal(err)
-			}
+	}
+	s.Stop()
+	s.Stop()
+	s.Serve(echo)
+	if err := s.Close(); err != nil {
+		t.Error(err)
+	}
+	for range sent {
+		if got := read(t, conn); got != "xx" {
+			t.Fatalf("got %q", got)
 		}
-		s.Stop()
-		s.Stop()
-		s.Serve(echo)
-		if err := s.Close(); err != nil {
-			t.Error(err)
-		}
-		for range sent {
-			if got := read(t, conn); got != "xx" {
-				t.Fatalf("got %q", got)
-			}
-		}
-	})
+	}
 }
 
 // An idle socket stops immediately.
 func TestQuickStop(t *testing.T) {
-	each(t, func(t *testing.T, open func(Options) (Socket, error)) {
-		for _, at := range []string{"127.0.0.1:0", "0.0.0.0:0", "[::1]:0", "[::]:0"} {
-			s, err := open(options(at))
-			if err != nil {
-				t.Fatal(err)
-			}
-			served := make(chan struct{})
-			go func() {
-				defer close(served)
-				s.Serve(echo)
-			}()
-			exchange(t, dial(t, netip.AddrPortFrom(loopback(s.Addr().Addr()), s.Addr().Port())), "it waits")
-			s.Stop()
-			select {
-			case <-served:
-			case <-time.After(patience):
-				t.Fatalf("%s: still served", at)
-			}
-			if err := s.Close(); err != nil {
-				t.Error(err)
-			}
+	for _, at := range []string{"127.0.0.1:0", "0.0.0.0:0", "[::1]:0", "[::]:0"} {
+		s, err := Open(options(at))
+		if err != nil {
+			t.Fatal(err)
 		}
-	})
+		served := make(chan struct{})
+		go func() {
+			defer close(served)
+			s.Serve(echo)
+		}()
+		exchange(t, dial(t, netip.AddrPortFrom(loopback(s.Addr().Addr()), s.Addr().Port())), "it waits")
+		s.Stop()
+		select {
+		case <-served:
+		case <-time.After(patience):
+			t.Fatalf("%s: still served", at)
+		}
+		if err := s.Close(); err != nil {
+			t.Error(err)
+		}
+	}
 }
 
 func loopback(a netip.Addr) netip.Addr {

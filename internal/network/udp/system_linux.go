@@ -11,14 +11,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Sharing reports whether the kernel balances datagrams across sockets bound to the same address.
-const Sharing = true
-
 // maxControl is the buffer size for the control message that holds a datagram's destination.
 const maxControl = 64
-
-// Open opens a socket.
-func Open(o Options) (Socket, error) { return openBatched(o) }
 
 // Detach returns a duplicate of c's file descriptor, for use without Go's network poller. The
 // caller should then close c, because each datagram still wakes the poller while c is open.

@@ -10,7 +10,7 @@ import (
 // TestOptions checks the socket options for fragmentation and source addresses.
 func TestOptions(t *testing.T) {
 	for at, wildcard := range map[string]int{"127.0.0.1:0": 0, "0.0.0.0:0": 1} {
-		s := serve(t, openBatched, options(at), echo).(*batched)
+		s := serve(t, options(at), echo)
 		for _, o := range []struct {
 			name              string
 			level, code, want int

@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"meridian/gateway"
-	"meridian/internal/network/tcp"
 	"meridian/internal/testing/longtest"
 )
 
@@ -46,7 +45,7 @@ func TestBeacon(t *testing.T) {
 		t.Errorf("got %v samples from health probes, want none", got)
 	}
 	wait(t, "a sample of a ping", func() bool {
-		return fetch(eu, gateway.BeaconPingPath) == "" && counter(eu, taken) > 0 || !tcp.HasRoundTrip
+		return fetch(eu, gateway.BeaconPingPath) == "" && counter(eu, taken) > 0
 	})
 
 	name := regexp.MustCompile(`"lookup":"([^"]+)"`).FindStringSubmatch(fetch(us, gateway.BeaconScriptPath))[1]

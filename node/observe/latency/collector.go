@@ -11,7 +11,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"meridian/gateway/sampling"
-	"meridian/internal/network/tcp"
 	"meridian/routing"
 	"meridian/routing/geo/rtt"
 )
@@ -45,8 +44,7 @@ func NewCollector(location routing.LocationName) *Collector {
 }
 
 // SetEnabled sets whether this node has a gateway that should measure its clients.
-// It has no effect on systems that cannot measure.
-func (c *Collector) SetEnabled(enabled bool) { c.enabled.Store(enabled && tcp.HasRoundTrip) }
+func (c *Collector) SetEnabled(enabled bool) { c.enabled.Store(enabled) }
 
 // Enabled reports whether the gateway should take samples.
 func (c *Collector) Enabled() bool { return c.enabled.Load() }

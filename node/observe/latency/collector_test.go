@@ -7,14 +7,10 @@ import (
 	"time"
 
 	"meridian/gateway/sampling"
-	"meridian/internal/network/tcp"
 	"meridian/internal/testing/clocktest"
 )
 
 func TestCollectorMeasuring(t *testing.T) {
-	if !tcp.HasRoundTrip {
-		t.Skip("this system cannot measure")
-	}
 	clocktest.Bubble(t, func(t *testing.T) {
 		c := NewCollector("westus2")
 		if c.Measuring() {
@@ -99,9 +95,6 @@ func BenchmarkCollectorRecord(b *testing.B) {
 // TestFloodWithProxyHeadersDoesNotStopExploration has one client send a header such as
 // Via on many connections, while the other clients connect directly.
 func TestFloodWithProxyHeadersDoesNotStopExploration(t *testing.T) {
-	if !tcp.HasRoundTrip {
-		t.Skip("this system cannot measure")
-	}
 	clocktest.Bubble(t, func(t *testing.T) {
 		c := NewCollector("westus2")
 		c.SetEnabled(true)

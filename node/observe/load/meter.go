@@ -8,8 +8,7 @@ import (
 	"github.com/prometheus/procfs"
 )
 
-// meter measures CPU and memory utilization. On Linux it reads /proc and cgroups. On
-// other systems it knows at most the CPU time of this process.
+// meter measures CPU and memory utilization. It reads /proc and cgroups.
 type meter struct {
 	proc   *procfs.FS // nil if /proc is not available
 	groups cgroups
