@@ -52,7 +52,7 @@ func (r *Reporter) tick() {
 func (r *Reporter) Build() nodereport.Report {
 	c, l := r.base.Config, r.publisher.Load()
 	out := nodereport.Report{
-		Started: r.base.Group.RunningSince(time.Now()).UTC(), Alone: r.publisher.Isolated(), Notifies: l != nil,
+		Started: r.base.Group.RunningSince(time.Now()).UTC(), Notifies: l != nil,
 		Disposable: c.Gateway != nil && c.Gateway.LoadBalanced && c.ForgetAfter > 0,
 	}
 	for _, fill := range r.Fill {

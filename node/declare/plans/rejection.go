@@ -73,7 +73,7 @@ func (st *Status) RejectionProblems(l *snapshot.Live) []api.Problem {
 // FillReport adds the active plan, and any rejected, failed or superseded plans, to
 // this node's report.
 func (st *Status) FillReport(r *nodereport.Report, l *snapshot.Live) {
-	r.Term, r.Seq, r.Hash, r.Provisional = l.Version.Term, l.Version.Seq, l.Version.Hash, l.Provisional()
+	r.Term, r.Seq, r.Hash = l.Version.Term, l.Version.Seq, l.Version.Hash
 	r.PlanSource = st.file.source()
 	r.Rejected = st.rejection(l).Short()
 	if f := st.failures.applyErr.Load(); f != nil {

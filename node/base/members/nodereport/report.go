@@ -26,9 +26,7 @@ type Report struct {
 	Term         uint64            `json:"term"`
 	Seq          uint64            `json:"seq"`
 	Hash         string            `json:"hash"`
-	Provisional  bool              `json:"provisional,omitempty"`
 	Unassigned   bool              `json:"unassigned,omitempty"` // the node's location is not in the plan
-	Alone        bool              `json:"alone,omitempty"`      // the node has lost contact with most locations
 	Refused      string            `json:"refused,omitempty"`    // why the node has not applied the newest plan
 	RefusedSeq   uint64            `json:"refusedSeq,omitempty"`
 	Rejected     *Rejection        `json:"rejected,omitempty"`
