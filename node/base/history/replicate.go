@@ -407,9 +407,5 @@ func (r *Replicator) Pull(ctx context.Context, name Stream, since, until time.Ti
 }
 
 func (r *Replicator) transport(timeout time.Duration) rpc.Transport {
-	return func(ctx context.Context, to cluster.NodeID, method string, body []byte) ([]byte, error) {
-		ctx, cancel := context.WithTimeout(ctx, timeout)
-		defer cancel()
-		return r.peers.CallAlive(ctx, to, method, body)
-	}
+	return rpc.WithTimeout(r.peers.CallAlive, timeout)
 }

@@ -11,6 +11,7 @@ import (
 	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/internal/backoff"
+	"meridian/node/base/members/rpc"
 	"meridian/routing"
 )
 
@@ -119,9 +120,7 @@ func (t *AnyTable) pushPart(ctx context.Context, to cluster.NodeID, messages [][
 	if n.cluster.Reaches(to) {
 		timeout = cmp.Or(t.ApplyTimeout, timeout)
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	return methodPush.Call(ctx, n.cluster.Call, to, Push{t.Kind, messages})
+	return methodPush.Call(ctx, rpc.WithTimeout(n.cluster.Call, timeout), to, Push{t.Kind, messages})
 }
 
 // PushOnce pushes the records of a key to all other nodes, and waits until all have replied

@@ -64,7 +64,7 @@ func (d *Runner) servePut(_ context.Context, _ cluster.NodeID, data []byte) (rpc
 // offer sends a record to the peers. A peer that misses it will fetch it later.
 func (d *Runner) offer(ctx context.Context, peers []members.Registration, data []byte) {
 	d.eachPeer(peers, func(peer cluster.NodeID) error {
-		_, err := callPut.Call(ctx, d.call, peer, data)
+		_, err := callPut.Call(ctx, d.transport(), peer, data)
 		return err
 	})
 }
@@ -92,7 +92,7 @@ func (d *Runner) fetch(ctx context.Context, peers []members.Registration) (faile
 }
 
 func (d *Runner) fetchFrom(ctx context.Context, peer cluster.NodeID) error {
-	index, err := callIndex.Call(ctx, d.call, peer, rpc.None{})
+	index, err := callIndex.Call(ctx, d.transport(), peer, rpc.None{})
 	if err != nil {
 		return err
 	}
@@ -103,7 +103,7 @@ func (d *Runner) fetchFrom(ctx context.Context, peer cluster.NodeID) error {
 		if !wanted {
 			continue
 		}
-		data, err := callGet.Call(ctx, d.call, peer, []byte(e.ID))
+		data, err := callGet.Call(ctx, d.transport(), peer, []byte(e.ID))
 		if err == nil {
 			_, err = d.storeIfBetter(data)
 		}
@@ -126,8 +126,6 @@ func (d *Runner) eachPeer(peers []members.Registration, do func(cluster.NodeID) 
 	return failed
 }
 
-func (d *Runner) call(ctx context.Context, peer cluster.NodeID, method string, body []byte) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, replicateTimeout)
-	defer cancel()
-	return d.opts.Peers.CallAlive(ctx, peer, method, body)
+func (d *Runner) transport() rpc.Transport {
+	return rpc.WithTimeout(d.opts.Peers.CallAlive, replicateTimeout)
 }

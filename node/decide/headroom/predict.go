@@ -25,9 +25,7 @@ func (s *Service) currentTraffic(ctx context.Context, g *snapshot.Generation) *m
 	if owner == "" || owner == s.opts.Cluster.ID() {
 		return s.latest.Load()
 	}
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
-	defer cancel()
-	m, err := callDemand.Call(ctx, s.opts.Cluster.Call, owner, rpc.None{})
+	m, err := callDemand.Call(ctx, rpc.WithTimeout(s.opts.Cluster.Call, callTimeout), owner, rpc.None{})
 	if err != nil {
 		s.opts.Logger.Debug("demand not received", "owner", string(owner), "error", err)
 	}

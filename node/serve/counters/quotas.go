@@ -145,9 +145,7 @@ func (s *quotaSyncer) tick(ctx context.Context, now time.Time) {
 	for id, p := range s.peers {
 		if recent != nil {
 			s.tasks.Go(func() {
-				ctx, cancel := context.WithTimeout(ctx, pushTimeout)
-				defer cancel()
-				_, _ = callPush.Call(ctx, s.o.Call, id, recent) // repair makes up for a failure
+				_, _ = callPush.Call(ctx, rpc.WithTimeout(s.o.Call, pushTimeout), id, recent) // repair makes up for a failure
 			})
 		}
 		if p.ready(now) && (!p.pulled || p.version != s.o.Store.Version()) {

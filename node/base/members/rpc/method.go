@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"time"
 
 	"meridian/cluster"
 )
@@ -19,6 +20,15 @@ type None struct{}
 
 // Transport sends an encoded request to a node.
 type Transport func(ctx context.Context, to cluster.NodeID, method string, body []byte) ([]byte, error)
+
+// WithTimeout returns a Transport that limits each call of send to a timeout.
+func WithTimeout(send Transport, timeout time.Duration) Transport {
+	return func(ctx context.Context, to cluster.NodeID, method string, body []byte) ([]byte, error) {
+		ctx, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
+		return send(ctx, to, method, body)
+	}
+}
 
 // Registry receives the calls of other nodes.
 type Registry interface {

@@ -88,9 +88,7 @@ func (sy *Syncer) handleSync(context.Context, cluster.NodeID, rpc.None) (syncRes
 // SyncFrom gets another node's newest head and superseded plans without waiting for
 // gossip.
 func (sy *Syncer) SyncFrom(ctx context.Context, id cluster.NodeID) error {
-	ctx, cancel := context.WithTimeout(ctx, syncTimeout)
-	defer cancel()
-	reply, err := callSync.Call(ctx, sy.o.RPC.CallAlive, id, rpc.None{})
+	reply, err := callSync.Call(ctx, rpc.WithTimeout(sy.o.RPC.CallAlive, syncTimeout), id, rpc.None{})
 	if err != nil {
 		return err
 	}
