@@ -68,7 +68,10 @@ func (bs *Bootstrap) loadInitial() error {
 	}
 	bs.fileUnread = !bs.o.Clustered && bs.file.known.Restored
 	if good != nil && (bs.o.Clustered && bs.o.Heads.Known() || bs.fileUnread) {
-		return bs.resume(good)
+		// Plans.Follow or Plans.Start checks later whether the service document has changed.
+		bs.initial = Initial{Generation: good, Durable: bs.lastGood.Persist(good)}
+		bs.loads.WithLabelValues("loaded").Inc()
+		return nil
 	}
 	g, err := bs.compileDocument(good)
 	if bs.lacksDocument(good, err) {
@@ -121,14 +124,6 @@ func (bs *Bootstrap) startWithoutDocument(good *snapshot.Generation) error {
 		return nil
 	}
 	bs.initial.Generation = good.WithVersion(intent.PlanVersion{}, good.Source)
-	return nil
-}
-
-// resume starts a cluster node or a restored node with its saved plan. Plans.Follow or Plans.Start
-// checks later whether the service document has changed.
-func (bs *Bootstrap) resume(good *snapshot.Generation) error {
-	bs.initial = Initial{Generation: good, Durable: bs.lastGood.Persist(good)}
-	bs.loads.WithLabelValues("loaded").Inc()
 	return nil
 }
 

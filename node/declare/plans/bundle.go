@@ -3,7 +3,6 @@ package plans
 import (
 	"cmp"
 	"crypto/sha256"
-	"encoding/hex"
 	"fmt"
 
 	"github.com/rogpeppe/go-internal/diff"
@@ -64,7 +63,4 @@ func planText(b *configs.Bundle) []byte {
 	return out
 }
 
-func sha256Hex(data []byte) string {
-	sum := sha256.Sum256(data)
-	return hex.EncodeToString(sum[:])
-}
+func sha256Hex(data []byte) string { return fmt.Sprintf("%x", sha256.Sum256(data)) }

@@ -57,7 +57,7 @@ func (ck *checker) runSafetyChecks(ctx context.Context, before *snapshot.Live, g
 	if dangers := exceptBypassed(checkMigration(before.GenerationOrNil(), g), bypass); len(dangers) > 0 {
 		return dangers // the other checks would only report its effects
 	}
-	dangers := append(ck.checkRefused(before, g, bypass), ck.checkEffectOnTraffic(ctx, before, g, bypass, dryRun)...)
+	dangers := append(ck.checkRefused(before, g), ck.checkEffectOnTraffic(ctx, before, g, bypass, dryRun)...)
 	if before != nil && !before.Provisional() && !slices.Contains(bypass, catalogue.CheckProbes) {
 		dangers = append(dangers, ck.o.CheckProbes(context.WithoutCancel(ctx), before.Generation, g, dryRun)...)
 	}
@@ -74,7 +74,7 @@ func exceptBypassed(failed []safety.Violation, bypass []string) []safety.Violati
 func (ck *checker) checkEffectOnTraffic(ctx context.Context, before *snapshot.Live, g *snapshot.Generation,
 	bypass []string, dryRun bool,
 ) []safety.Violation {
-	dangers := safety.Check(before, g, ck.o.Held(), ck.shifts.LastMinute(time.Now()), bypass)
+	dangers := safety.Check(before, g, ck.o.Held(), ck.shifts.LastMinute(time.Now()))
 	if before == nil {
 		return dangers
 	}
@@ -137,9 +137,9 @@ func (ck *checker) recordShift(at time.Time, before *snapshot.Live, g *snapshot.
 // If no node serves the newest plan, a corrected document passes, because it may end an outage.
 // A rollback to the primary's active plan is always held. It may have failed another check before
 // the restart, and would now be compared only with itself.
-func (ck *checker) checkRefused(before *snapshot.Live, g *snapshot.Generation, bypass []string) []safety.Violation {
+func (ck *checker) checkRefused(before *snapshot.Live, g *snapshot.Generation) []safety.Violation {
 	f := ck.failures.applyErr.Load()
-	if f == nil || !f.invalid || ck.role.Primary() != ck.o.Heads.Any.ID() || slices.Contains(bypass, catalogue.CheckRefusedPlan) {
+	if f == nil || !f.invalid || ck.role.Primary() != ck.o.Heads.Any.ID() {
 		return nil
 	}
 	reports := ck.o.Members.Reports()

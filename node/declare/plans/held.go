@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"meridian/admin/api"
-	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/configs/yamldoc"
 	"meridian/node/state/safety"
@@ -20,28 +19,11 @@ type HeldPlan struct {
 	Version    intent.PlanVersion
 	Dangers    []safety.Violation
 	Warnings   []api.Finding // they do not hold the plan
-	Rejections []peerRejection
+	Rejections []api.PlanRefusal
 }
 
-// peerRejection lists the problems that another node found in a plan.
-type peerRejection struct {
-	Node     cluster.NodeID    `json:"node"`
-	Name     string            `json:"name"`
-	Problems []documentProblem `json:"problems"`
-}
-
-// documentProblem is one error or warning in a service document.
-type documentProblem struct {
-	File    string `json:"file,omitempty"`
-	Line    int    `json:"line,omitempty"`
-	Column  int    `json:"column,omitempty"`
-	Path    string `json:"path,omitempty"`
-	Message string `json:"message"`
-	Warning bool   `json:"warning,omitempty"`
-}
-
-// String formats the problem on one line, with its position if it has one.
-func (p documentProblem) String() string {
+// formatProblem formats a problem on one line, with its position if it has one.
+func formatProblem(p api.PlanProblem) string {
 	if p.File == "" {
 		return p.Message
 	}
@@ -58,7 +40,7 @@ func (h *HeldPlan) reasons() string {
 	}
 	for _, r := range h.Rejections {
 		for _, p := range r.Problems {
-			parts = append(parts, "node "+r.Name+" cannot compile it: "+p.String())
+			parts = append(parts, "node "+r.Name+" cannot compile it: "+formatProblem(p))
 		}
 	}
 	return strings.Join(parts, "; ")
@@ -70,14 +52,14 @@ func (h *HeldPlan) isHeldBy(rules ...string) bool {
 }
 
 // problemsOf splits a compiler error into individual problems.
-func problemsOf(err error) []documentProblem {
+func problemsOf(err error) []api.PlanProblem {
 	var problems yamldoc.Problems
 	if !errors.As(err, &problems) {
-		return []documentProblem{{Message: err.Error()}}
+		return []api.PlanProblem{{Message: err.Error()}}
 	}
-	var out []documentProblem
+	var out []api.PlanProblem
 	for _, p := range problems {
-		out = append(out, documentProblem{File: p.File, Line: p.Line, Column: p.Column, Path: p.Path, Message: p.Message, Warning: p.Warning})
+		out = append(out, api.PlanProblem{File: p.File, Line: p.Line, Column: p.Column, Path: p.Path, Message: p.Message, Warning: p.Warning})
 	}
 	return out
 }

@@ -14,9 +14,9 @@ func TestPlacedRefusals(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	found := []documentProblem{{File: snapshot.ProposedFile, Line: 1, Column: 70, Path: "profiles[0].ttl", Message: "no"}, {Message: "neither"}}
+	found := []api.PlanProblem{{File: snapshot.ProposedFile, Line: 1, Column: 70, Path: "profiles[0].ttl", Message: "no"}, {Message: "neither"}}
 	locateProblems(found, b)
-	held := &HeldPlan{Rejections: []peerRejection{{Name: "eu-1", Problems: found}}}
+	held := &HeldPlan{Rejections: []api.PlanRefusal{{Name: "eu-1", Problems: found}}}
 	const want = "plan held: node eu-1 cannot compile it: mine.yaml:5:10: profiles[0].ttl: no; node eu-1 cannot compile it: neither"
 	if got := held.Error(); got != want {
 		t.Errorf("got %q, want %q", got, want)

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"meridian/admin/api"
 	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/configs"
@@ -48,7 +49,7 @@ const (
 
 // compileResponse is the response to callCompile.
 type compileResponse struct {
-	peerRejection
+	api.PlanRefusal
 	Crashed bool `json:"crashed,omitempty"` // the node did not try the plan, because it has died on it before
 }
 
@@ -86,7 +87,7 @@ func (pc *peerCompiler) rollCall(ctx context.Context) map[cluster.NodeID]bool {
 // attempt, and have not compiled it. Each node caches the compiled plan, so that applying it later is quick.
 func (pc *peerCompiler) compileOnPeers(
 	ctx context.Context, g *snapshot.Generation, running map[cluster.NodeID]bool,
-) (rejections []peerRejection, lost map[cluster.NodeID]bool) {
+) (rejections []api.PlanRefusal, lost map[cluster.NodeID]bool) {
 	lost = maps.Clone(running)
 	if earlier := pc.lost.Load(); earlier != nil && earlier.hash == g.Version.Hash {
 		maps.Copy(lost, earlier.nodes)
@@ -98,7 +99,7 @@ func (pc *peerCompiler) compileOnPeers(
 	}
 	body, err := g.Bundle.Encode()
 	if err != nil {
-		return []peerRejection{{Node: pc.o.Heads.Any.ID(), Name: pc.o.Node, Problems: problemsOf(err)}}, nil
+		return []api.PlanRefusal{{Node: string(pc.o.Heads.Any.ID()), Name: pc.o.Node, Problems: problemsOf(err)}}, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, peerCompileTimeout)
 	defer cancel()
@@ -106,21 +107,22 @@ func (pc *peerCompiler) compileOnPeers(
 		return callCompile.Call(ctx, pc.o.RPC.CallAlive, peer.ID, body)
 	})
 	for i, r := range replies {
-		r.Node, r.Name = peers[i].ID, peers[i].Name
+		id := peers[i].ID
+		r.Node, r.Name = string(id), peers[i].Name
 		switch {
 		case errs[i] != nil:
 			pc.o.Logger.Warn("plan not checked by peer", "serial", g.Version.Seq, "peer", r.Name, "error", errs[i])
 			if wasNotTried(errs[i]) {
-				delete(lost, r.Node)
+				delete(lost, id)
 			}
 		case r.Crashed:
-			lost[r.Node] = true
+			lost[id] = true
 		case len(r.Problems) > 0:
 			locateProblems(r.Problems, g.Bundle)
-			rejections = append(rejections, r.peerRejection)
+			rejections = append(rejections, r.PlanRefusal)
 			fallthrough
 		default:
-			delete(lost, r.Node)
+			delete(lost, id)
 		}
 	}
 	return rejections, lost
@@ -172,7 +174,7 @@ func (pc *peerCompiler) lostViolation(lost map[cluster.NodeID]bool) safety.Viola
 
 // locateProblems maps the problems that a peer found to positions in the author's
 // files. The peer has only the canonical form of the document.
-func locateProblems(found []documentProblem, plan *configs.Bundle) {
+func locateProblems(found []api.PlanProblem, plan *configs.Bundle) {
 	for i := range found {
 		if p := &found[i]; p.File == snapshot.ProposedFile {
 			p.File, p.Line, p.Column = plan.Place(p.Path)
@@ -188,7 +190,7 @@ func (pc *peerCompiler) handleCompile(_ context.Context, writer cluster.NodeID, 
 		err = pc.role.CheckTrusted(g, writer)
 	}
 	if err != nil {
-		return compileResponse{peerRejection: peerRejection{Problems: problemsOf(err)}, Crashed: crashloop.IsCrash(err)}, nil
+		return compileResponse{PlanRefusal: api.PlanRefusal{Problems: problemsOf(err)}, Crashed: crashloop.IsCrash(err)}, nil
 	}
 	pc.precompiled.Store(g)
 	return compileResponse{}, nil
@@ -208,8 +210,9 @@ func (pc *peerCompiler) takeCompiled() *snapshot.Generation { return pc.precompi
 // One that is down would not hold the plan.
 func (pc *peerCompiler) canAskAgain(h *HeldPlan) bool {
 	running, others := pc.rollCall(pc.o.Group.Context()), pc.o.Members.Others()
-	return !slices.ContainsFunc(h.Rejections, func(r peerRejection) bool {
-		forgotten := !slices.ContainsFunc(others, func(n members.Registration) bool { return n.ID == r.Node })
-		return !running[r.Node] && !forgotten
+	return !slices.ContainsFunc(h.Rejections, func(r api.PlanRefusal) bool {
+		id := cluster.NodeID(r.Node)
+		forgotten := !slices.ContainsFunc(others, func(n members.Registration) bool { return n.ID == id })
+		return !running[id] && !forgotten
 	})
 }

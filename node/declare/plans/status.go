@@ -58,24 +58,9 @@ func (st *Status) showHeld() *api.PlanHeld {
 		return nil
 	}
 	v := planhead.ShowVersion(h.Version)
-	out := &api.PlanHeld{Version: &v, Since: h.At.UTC(), Why: h.Error()}
+	out := &api.PlanHeld{Version: &v, Since: h.At.UTC(), Why: h.Error(), Problems: h.Rejections}
 	for _, d := range h.Dangers {
 		out.Rules = append(out.Rules, d.Rule)
-	}
-	for _, r := range h.Rejections {
-		out.Problems = append(out.Problems, showRefusal(r))
-	}
-	return out
-}
-
-func showRefusal(r peerRejection) api.PlanRefusal {
-	return api.PlanRefusal{Node: string(r.Node), Name: r.Name, Problems: showProblems(r.Problems)}
-}
-
-func showProblems(lines []documentProblem) []api.PlanProblem {
-	var out []api.PlanProblem
-	for _, p := range lines {
-		out = append(out, api.PlanProblem(p))
 	}
 	return out
 }
@@ -129,24 +114,19 @@ func (st *Status) CheckPlan(ctx context.Context, in api.Bundle) (api.PlanCheck, 
 	before := st.o.Publisher.Load()
 	g, err := st.o.Compiler.Compile(b, "api", st.role.NextVersion(), before.GenerationOrNil())
 	if err != nil {
-		return api.PlanCheck{Problems: showProblems(problemsOf(err))}, nil
+		return api.PlanCheck{Problems: problemsOf(err)}, nil
 	}
 	v := planhead.ShowVersion(g.Version)
-	out := api.PlanCheck{OK: true, Version: &v, Problems: showProblems(problemsOf(g.Service.Warnings))}
-	if len(g.Service.Warnings) == 0 {
-		out.Problems = nil
-	}
+	out := api.PlanCheck{Version: &v, Problems: problemsOf(g.Service.Warnings)}
 	p := proposal{whole: true}
 	warnings := st.checks.allowUndo(&p, before.GenerationOrNil(), g)
 	held, _ := st.checks.check(rpc.WithSkipList(ctx), before, g, p.bypass, true)
+	out.OK, out.Nodes = len(held.Dangers)+len(held.Rejections) == 0, held.Rejections
 	for _, d := range held.Dangers {
-		out.Rules, out.OK = append(out.Rules, d.Rule+": "+d.Text), false
+		out.Rules = append(out.Rules, d.Rule+": "+d.Text)
 	}
-	for _, w := range append(warnings, held.Warnings...) {
+	for _, w := range warnings {
 		out.Problems = append(out.Problems, api.PlanProblem{Message: w.Text, Warning: true})
-	}
-	for _, r := range held.Rejections {
-		out.Nodes, out.OK = append(out.Nodes, showRefusal(r)), false
 	}
 	if before != nil {
 		out.Answers, out.Hidden = safety.Compare(before, g), overriddenSettings(st.o, before, g)

@@ -2,8 +2,10 @@ package safety
 
 import (
 	"fmt"
+	"slices"
 
 	"meridian/configs"
+	"meridian/gateway/backend"
 	"meridian/node/state/snapshot"
 	"meridian/routing"
 )
@@ -68,9 +70,5 @@ func losesLocation(before, after map[routing.LocationName]snapshot.Assessment) b
 }
 
 func sameBackends(a, b *configs.Service) bool {
-	same := len(a.Backends) == len(b.Backends)
-	for i := 0; same && i < len(a.Backends); i++ {
-		same = *a.Backends[i].URL == *b.Backends[i].URL
-	}
-	return same
+	return slices.EqualFunc(a.Backends, b.Backends, func(x, y backend.Backend) bool { return *x.URL == *y.URL })
 }

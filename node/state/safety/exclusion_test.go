@@ -74,7 +74,7 @@ func TestExclusion(t *testing.T) {
 			before.Active = snapshot.ActiveLocations{"pay": {Location: "westus", Deposed: "eastus"}}
 		}
 		live := &snapshot.Live{Folding: &before, Outcome: &intent.Outcome{}, Snapshot: before.Snapshot()}
-		got := Check(live, nodetest.Compile(t, strings.ReplaceAll(withServers, tt.from, tt.to)), overrides, 0, nil)
+		got := Check(live, nodetest.Compile(t, strings.ReplaceAll(withServers, tt.from, tt.to)), overrides, 0)
 		if slices.ContainsFunc(got, func(v Violation) bool { return v.Rule == catalogue.CheckExclusion }) != tt.held {
 			t.Errorf("%q, replacing %q with %q: got %v, want held: %t", tt.override, tt.from, tt.to, got, tt.held)
 		}

@@ -20,7 +20,7 @@ type Violation struct{ Rule, Text string }
 // Check runs the safety checks on a valid plan that is about to replace before, and
 // returns those that fail. overrides may be newer than those in before. moved is the
 // percentage of clients whose answers other plans have changed in the last minute.
-func Check(before *snapshot.Live, g *snapshot.Generation, overrides []intent.Held, moved float64, bypass []string) []Violation {
+func Check(before *snapshot.Live, g *snapshot.Generation, overrides []intent.Held, moved float64) []Violation {
 	if before == nil || before.Provisional() {
 		return nil
 	}
@@ -28,9 +28,7 @@ func Check(before *snapshot.Live, g *snapshot.Generation, overrides []intent.Hel
 	after := next.Folding.Snapshot()
 	var out []Violation
 	add := func(rule, format string, args ...any) {
-		if !slices.Contains(bypass, rule) {
-			out = append(out, Violation{rule, fmt.Sprintf(format, args...)})
-		}
+		out = append(out, Violation{rule, fmt.Sprintf(format, args...)})
 	}
 	checkMinEnabled(before, g, next.Outcome, add)
 	next.Snapshot = after
