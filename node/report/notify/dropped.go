@@ -33,8 +33,8 @@ func (n *Notifier) drop(r *record, receiver, id, text, reason string) {
 
 	text = shorten.To(text, maxText)
 	n.dropped.Inc()
-	n.log.Warn("notification dropped", "notification", id, "receiver", receiver, "text", text, "reason", reason)
-	n.event(catalogue.NotificationFailed, subjectOf(receiver), "a message for %s was dropped (%s): %s", receiver, reason, text)
+	n.opts.Logger.Warn("notification dropped", "notification", id, "receiver", receiver, "text", text, "reason", reason)
+	n.opts.Event(catalogue.NotificationFailed, subjectOf(receiver), "a message for %s was dropped (%s): %s", receiver, reason, text)
 }
 
 // recentDrops returns the drops of a receiver if the last one is recent enough to be shown.

@@ -150,14 +150,11 @@ func (m *record) closeUnlisted() (out []Notice) {
 
 // incidents returns the incidents that some receiver may still consider open, in sorted order.
 func (m *record) incidents() []string {
-	all := map[string]bool{}
+	all := slices.Concat(m.Unlisted, incidentsIn(m.Queue))
 	for _, n := range m.Open {
-		all[n.Incident] = true
+		all = append(all, n.Incident)
 	}
-	for _, incident := range slices.Concat(m.Unlisted, incidentsIn(m.Queue)) {
-		all[incident] = true
-	}
-	return slices.Sorted(maps.Keys(all))
+	return slices.Compact(slices.Sorted(slices.Values(all)))
 }
 
 // incidentsIn returns the incidents that the messages mention, in sorted order.

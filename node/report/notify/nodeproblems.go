@@ -42,7 +42,7 @@ func (n *Notifier) serveProblems(context.Context, cluster.NodeID, rpc.None) (fet
 // clusterProblems returns the problems of all nodes. A problem that only its node can detect is
 // listed once for each node, and any other once for the cluster.
 func (n *Notifier) clusterProblems(ctx context.Context, l *snapshot.Live, now time.Time) (out []problem) {
-	nodes, reports, found := n.members.Registered(), n.members.Reports(), n.opts.Findings()
+	nodes, reports, found := n.opts.Members.Registered(), n.opts.Members.Reports(), n.opts.Findings()
 	n.fetchProblems(ctx, nodes, reports, now)
 	places, common := map[string]string{}, newCommonProblems(found.Common)
 	for _, r := range nodes {
@@ -86,11 +86,11 @@ func (n *Notifier) fetchProblems(
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
 	responses, errs := rpc.Each(due, func(r members.Registration) (fetchedProblems, error) {
-		return callProblems.Call(ctx, n.members.CallAlive, r.ID, rpc.None{})
+		return callProblems.Call(ctx, n.opts.Members.CallAlive, r.ID, rpc.None{})
 	})
 	for i, r := range due {
 		if errs[i] != nil {
-			n.log.Warn("problems of peer not fetched for notifications", "peer", r.Name, "error", errs[i])
+			n.opts.Logger.Warn("problems of peer not fetched for notifications", "peer", r.Name, "error", errs[i])
 			continue
 		}
 		responses[i].tried = now

@@ -82,15 +82,10 @@ type Options struct {
 // Notifier sends notifications while this node is the sender. It implements
 // admin.NotificationSource.
 type Notifier struct {
-	opts      Options
-	table     *replica.Table[Notices]
-	members   members.Peers
-	group     *lifecycle.Group
-	log       *slog.Logger
-	event     func(kind, subject, format string, args ...any)
-	transport http.RoundTripper
-	sent      *prometheus.CounterVec
-	dropped   prometheus.Counter
+	opts    Options
+	table   *replica.Table[Notices]
+	sent    *prometheus.CounterVec
+	dropped prometheus.Counter
 
 	changed time.Time            // time of the first change not yet announced, or zero; owned by step
 	seen    map[string]time.Time // when this node, as the sender, first saw each problem; owned by step
@@ -122,9 +117,7 @@ const resultDone, resultFailed = "done", "failed"
 // New returns a Notifier.
 func New(o Options) (*Notifier, error) {
 	n := &Notifier{
-		opts: o, table: declare(o.Records), members: o.Members, group: o.Group, log: o.Logger, event: o.Event,
-		transport: o.Transport, busy: map[string]*job{},
-		reachable: map[string]reachability{},
+		opts: o, table: declare(o.Records), busy: map[string]*job{}, reachable: map[string]reachability{},
 		sent: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "meridian_notifications_total", Help: "Number of attempts by this node to notify a receiver, by result.",
 		}, []string{"result"}),
@@ -144,12 +137,12 @@ func New(o Options) (*Notifier, error) {
 
 // Start polls for changes until the node stops.
 func (n *Notifier) Start() {
-	n.group.Every("notices", pollInterval, n.step)
+	n.opts.Group.Every("notices", pollInterval, n.step)
 }
 
 // isSender reports whether this node is the one that sends notifications.
 func (n *Notifier) isSender(now time.Time) bool {
-	if now.Sub(n.group.RunningSince(now)) < n.opts.Timing.Startup {
+	if now.Sub(n.opts.Group.RunningSince(now)) < n.opts.Timing.Startup {
 		return false
 	}
 	able := n.opts.Owners.Candidates(members.WholeCluster, func(_ members.Registration, r members.Report) bool { return r.Notifies })
@@ -175,7 +168,7 @@ func (n *Notifier) step() {
 	switch {
 	case len(to) > 0:
 		if err := n.poll(l, n.senderState(), now); err != nil {
-			n.log.Warn("status not read for notifications", "error", err)
+			n.opts.Logger.Warn("status not read for notifications", "error", err)
 		}
 		n.deliver(l.Service.Name, to)
 	case !n.record().Since.IsZero(): // the plan no longer has receivers
@@ -186,7 +179,7 @@ func (n *Notifier) step() {
 
 // poll queues a message once changes have been batched for long enough. m is a copy of the state.
 func (n *Notifier) poll(l *snapshot.Live, m *record, now time.Time) error {
-	s, err := n.snapshot(n.group.Context(), l, now)
+	s, err := n.snapshot(n.opts.Group.Context(), l, now)
 	if err != nil {
 		return err
 	}

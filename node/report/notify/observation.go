@@ -104,10 +104,7 @@ func (n *Notifier) markTransient(s *observation) {
 	for i := range s.problems {
 		p := &s.problems[i]
 		key := p.key()
-		since, known := n.seen[key]
-		if !known {
-			since = s.now
-		}
+		since := cmp.Or(n.seen[key], s.now)
 		seen[key] = since
 		p.transient = p.Severity != critical && categoryOf(p.Code) == configs.AboutProblems && s.now.Sub(since) < n.opts.Timing.Warning
 	}

@@ -74,11 +74,6 @@ func (m *record) next(name string) *Message {
 	return nil
 }
 
-// textFor returns the receiver's part of a message as one line.
-func (m *Message) textFor(to *configs.Notification) string {
-	return strings.Join(linesOf(m.part(to), m.More), "; ")
-}
-
 // cancelExcept cancels the deliveries to all receivers except the given ones. It is
 // used when a receiver changes or leaves the plan, and when another node becomes the
 // sender.
@@ -140,9 +135,9 @@ func (n *Notifier) deliver(service string, all []configs.Notification) {
 		if next == nil || held[to.Name] || n.busy[to.Name] != nil || time.Now().Before(m.Failing[to.Name].RetryAt) {
 			continue
 		}
-		ctx, cancel := context.WithCancel(n.group.Context())
+		ctx, cancel := context.WithCancel(n.opts.Group.Context())
 		n.busy[to.Name] = &job{*to, next.ID, cancel}
-		n.group.Go(func() {
+		n.opts.Group.Go(func() {
 			n.send(ctx, service, to, next, m.Open)
 			cancel()
 			n.jobsMu.Lock()
@@ -195,7 +190,7 @@ func (n *Notifier) send(ctx context.Context, service string, to *configs.Notific
 		n.update(func(r *record) {
 			r.fail(to.Name, err)
 			r.done(to.Name, m.ID)
-			n.drop(r, to.Name, m.ID, m.textFor(to), err.Error())
+			n.drop(r, to.Name, m.ID, strings.Join(linesOf(m.part(to), m.More), "; "), err.Error())
 		})
 	}
 }
@@ -203,11 +198,11 @@ func (n *Notifier) send(ctx context.Context, service string, to *configs.Notific
 // retrying reports a failed attempt that will be repeated. Only the first of a series
 // is written to the journal.
 func (n *Notifier) retrying(name string, err error) {
-	n.log.Warn("notification failed", "receiver", name, "error", err)
+	n.opts.Logger.Warn("notification failed", "receiver", name, "error", err)
 	first := false
 	n.update(func(r *record) { first = r.fail(name, err) })
 	if first {
-		n.event(catalogue.NotificationFailed, subjectOf(name), "could not notify %s and will retry: %v", name, err)
+		n.opts.Event(catalogue.NotificationFailed, subjectOf(name), "could not notify %s and will retry: %v", name, err)
 	}
 }
 
@@ -241,7 +236,7 @@ func (n *Notifier) post(ctx context.Context, to *configs.Notification, id string
 			return "", err
 		}
 	}
-	answer, err = outgoing.Post(ctx, n.transport, &m)
+	answer, err = outgoing.Post(ctx, n.opts.Transport, &m)
 	if err != nil {
 		n.sent.WithLabelValues(resultFailed).Inc()
 		return "", credentialsOf(to).Error(err)

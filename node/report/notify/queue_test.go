@@ -69,7 +69,7 @@ func startNotifier(t *testing.T) *testNotifier {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n.transport = n
+	n.opts.Transport = n
 	n.Start()
 	time.Sleep(time.Minute)
 	return n

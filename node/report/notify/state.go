@@ -35,7 +35,7 @@ func (n *Notifier) record() *record {
 func (n *Notifier) decode(data []byte) *record {
 	out := &record{}
 	if err := json.Unmarshal(data, out); err != nil && data != nil {
-		n.log.Warn("notification state damaged, starting empty", "error", err)
+		n.opts.Logger.Warn("notification state damaged, starting empty", "error", err)
 		return &record{}
 	}
 	return out
@@ -49,10 +49,10 @@ func (n *Notifier) write(m *record, lead uint64) []byte {
 	if err == nil {
 		draft := cluster.Draft{Key: NoticeKey, Version: cluster.Version{Major: version + lead}, Body: body}
 		batch := replica.Batch{Drafts: []cluster.Draft{draft}, Bypass: []string{catalogue.CheckStored}}
-		_, err = n.table.Any.Commit(n.group.Context(), batch)
+		_, err = n.table.Any.Commit(n.opts.Group.Context(), batch)
 	}
 	if err != nil {
-		n.log.Error("notification state not written", "error", err)
+		n.opts.Logger.Error("notification state not written", "error", err)
 		return nil
 	}
 	return body

@@ -2,6 +2,7 @@ package notify
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"meridian/admin/api"
@@ -151,10 +152,8 @@ func severityIcon(notices []Notice) string {
 	case warning:
 		return "🟠"
 	}
-	for i := range notices {
-		if notices[i].State == over {
-			return "🟢"
-		}
+	if slices.ContainsFunc(notices, func(n Notice) bool { return n.State == over }) {
+		return "🟢"
 	}
 	return "🔵"
 }
