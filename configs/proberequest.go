@@ -119,7 +119,7 @@ func (c *checkCompiler) addressCheck(doc MonitorDocument, g *Gateway, host strin
 	}
 	doc.Port = cmp.Or(doc.Port, int(g.Port))
 	if protocolOf(&doc).IsHTTP() {
-		doc.Path = cmp.Or(doc.Path, g.Status, path)
+		doc.Path = cmp.Or(doc.Path, path)
 	}
 	check := c.checkOf(c.inheritTiming(&doc, kind), nil)
 	check.Gateway = true

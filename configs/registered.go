@@ -88,8 +88,7 @@ func compareRegistered(a, b Gateway) int {
 	secure := map[bool]int{true: 1}
 	return cmp.Or(
 		cmp.Compare(a.Name, b.Name), cmp.Compare(a.Location, b.Location), slices.CompareFunc(a.Addrs, b.Addrs, netip.Addr.Compare),
-		cmp.Compare(a.Port, b.Port), cmp.Compare(secure[a.TLS], secure[b.TLS]), cmp.Compare(a.Status, b.Status),
-		slices.Compare(a.ALPN, b.ALPN),
+		cmp.Compare(a.Port, b.Port), cmp.Compare(secure[a.TLS], secure[b.TLS]), slices.Compare(a.ALPN, b.ALPN),
 	)
 }
 
@@ -126,8 +125,6 @@ func (r *registration) rejectionReason(g *Gateway) string {
 		return fmt.Sprintf("the gateway has %d usable addresses; it needs between 1 and %d that no other node has registered", len(g.Addrs), maxGatewayAddrs)
 	case g.Port == 0:
 		return "port 0 is invalid; must be between 1 and 65535"
-	case g.Status != "" && !validPath(g.Status):
-		return fmt.Sprintf("status path %s must start with a single slash", yamldoc.Quote(g.Status))
 	case r.isIdle(g):
 		return "it has nothing to serve, so DNS returns only the location's listed servers; add backends and apis"
 	}

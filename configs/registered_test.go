@@ -59,7 +59,7 @@ func gatewayLines(s *configs.Service) []string {
 // it: names, probes and HTTPS bindings.
 func TestRegisteredGateways(t *testing.T) {
 	deep := registered("westeurope", "eu-2", "192.0.2.12")
-	deep.Status, deep.Port, deep.TLS = "/alive", 8080, false
+	deep.Port, deep.TLS = 8080, false
 	s := compileWith(t, regionsText, []configs.Gateway{deep, registered("westeurope", "eu-1", "192.0.2.11", "::ffff:192.0.2.11", "2001:db8::11")})
 	want := []string{"westus2/us-1 192.0.2.1 192.0.2.2", "westus2/us-2 192.0.2.3", "westeurope/eu-1 192.0.2.11 2001:db8::11", "westeurope/eu-2 192.0.2.12"}
 	if diff := cmp.Diff(want, gatewayLines(s)); diff != "" {
@@ -80,7 +80,7 @@ func TestRegisteredGateways(t *testing.T) {
 		paths[string(m.ID)] = m.Check.Protocol.String() + " " + m.Check.Path
 	}
 	for id, want := range map[string]string{
-		"@westeurope/eu-1/2001:db8::11": "HTTPS /status-0123456789abcdef", "@westeurope/eu-2/192.0.2.12": "HTTP /alive",
+		"@westeurope/eu-1/2001:db8::11": "HTTPS /status-0123456789abcdef", "@westeurope/eu-2/192.0.2.12": "HTTP /status-0123456789abcdef",
 	} {
 		if paths[id] != want {
 			t.Errorf("monitor %s: got %q; want %q", id, paths[id], want)
@@ -106,8 +106,6 @@ func TestRegisteredGatewaysWin(t *testing.T) {
 func TestUnassigned(t *testing.T) {
 	bad := registered("westeurope", "eu-5", "192.0.2.15")
 	bad.Port = 0
-	path := registered("westeurope", "eu-6", "192.0.2.16")
-	path.Status = "alive"
 	s := compileWith(t, regionsText, []configs.Gateway{
 		registered("tokyodc", "tokyo-1", "192.0.2.40"),
 		registered("westeurope", "eu-1", "192.0.2.11"),
@@ -115,7 +113,7 @@ func TestUnassigned(t *testing.T) {
 		registered("westus2", "eu-2", "192.0.2.11"),
 		registered("westeurope", "eu 3", "192.0.2.13"),
 		registered("westeurope", "eu-4", "0.0.0.0", "224.0.0.1"),
-		bad, path,
+		bad,
 	})
 	got := map[string]string{}
 	for _, u := range s.Unassigned {
@@ -128,7 +126,6 @@ func TestUnassigned(t *testing.T) {
 		"eu 3 192.0.2.13":    `"eu 3" is not a valid DNS label`,
 		"eu-4 0.0.0.0":       "0 usable addresses; it needs between 1 and 8",
 		"eu-5 192.0.2.15":    "port 0 is invalid; must be between 1 and 65535",
-		"eu-6 192.0.2.16":    `status path "alive"`,
 	} {
 		if !strings.Contains(got[name], want) {
 			t.Errorf("%s: got %q; want %q", name, got[name], want)
@@ -202,7 +199,6 @@ profiles: [{name: d.node, trafficRoutingMethod: Weighted, endpoints: [{name: x, 
 			rapid.SliceOfN(rapid.SampledFrom([]string{"192.0.2.1", "192.0.2.2", "::ffff:192.0.2.3", "2001:db8::1", "2001:db8::2", "0.0.0.0", "fe80::1%eth0"}), 0, 9).Draw(t, "addrs")...)
 		g.Port = uint16(rapid.IntRange(0, 2).Draw(t, "port"))
 		g.TLS = rapid.Bool().Draw(t, "tls")
-		g.Status = rapid.SampledFrom([]string{"", "/ok", "bad", "//x"}).Draw(t, "status")
 		return g
 	})
 	rapid.Check(t, func(t *rapid.T) {

@@ -174,8 +174,6 @@ type Gateway struct {
 
 	Registered bool // Meridian's own gateways serve its addresses
 	NoBackend  bool // in a registration, the node file has no gateway.backend
-
-	Status string // probe path, unless the document sets one; empty for the default
 }
 
 // File is a file that a document refers to.

@@ -69,10 +69,10 @@ func sameChecks(a, b *configs.Service) bool {
 
 // checksOf returns the checks of each profile, pool and backend outside a pool, by problem subject.
 func checksOf(s *configs.Service) map[string][]check {
-	out, statusPaths := backendChecks(s), map[string]string{}
+	out, hasGateway := backendChecks(s), map[string]bool{}
 	for i := range s.Gateways {
 		if g := &s.Gateways[i]; g.Registered {
-			statusPaths[string(g.Location)] = cmp.Or(g.Status, gatewayconfig.StatusPath)
+			hasGateway[string(g.Location)] = true
 		}
 	}
 	for i := range s.Monitors {
@@ -81,10 +81,8 @@ func checksOf(s *configs.Service) map[string][]check {
 			continue
 		}
 		subject := "profile/" + cmp.Or(string(m.Profile), s.Name)
-		path, hasGateway := statusPaths[string(m.Location)]
-		out[subject] = append(out[subject], check{
-			id: idOf(subject, &m.Target), target: &m.Target, monitor: m, builtin: hasGateway && m.Check.Path == path,
-		})
+		builtin := hasGateway[string(m.Location)] && m.Check.Path == gatewayconfig.StatusPath
+		out[subject] = append(out[subject], check{id: idOf(subject, &m.Target), target: &m.Target, monitor: m, builtin: builtin})
 	}
 	return out
 }

@@ -75,7 +75,6 @@ type registration struct {
 	Leaving    bool                 `json:"leaving,omitempty"`
 	Registered bool                 `json:"-"` // only the compiler sets it
 	NoBackend  bool                 `json:"noBackend,omitempty"`
-	Status     string               `json:"statusPath,omitempty"`
 }
 
 func planInputsOf(in snapshot.DNSInputs, release string) *planInputs {
