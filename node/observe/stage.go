@@ -74,7 +74,7 @@ func newObserver(b *base.Stage, st *state.Stage, fb Feedback, ready *readiness.T
 		Node: c.Name, Location: c.Location, Config: c.Probe, Dialer: b.System.ProbeDialer, Allowed: state.Guard(b),
 		Live: st.Publisher.Load, Publisher: st.Publisher, ClusterTime: b.Clocks.Range, ProbeAddress: fb.ProbeAddress,
 		LastQueries: arrived.LastQueries, LastConnections: arrived.LastConnections,
-		Registry: b.Members, Gossip: b.Members, RPC: b.Members, Records: b.Records, Reports: b.Reports,
+		Registry: b.Members, RPC: b.Members, Records: b.Records, Reports: b.Reports,
 		AllowForgetting: b.Registrations.AllowForgetting, Changed: st.Journal.Observe, Event: st.Journal.Event,
 		Group: b.Group, State: b.Files, Logger: b.Log, Registerer: b.Registry,
 		Serving: func() bool {

@@ -51,7 +51,6 @@ type Options struct {
 	Live      func() *snapshot.Live // returns the active snapshot, or nil if there is none yet
 	Publisher Publisher
 	Registry  members.View
-	Gossip    members.View
 	RPC       rpc.Registry
 	Records   *replica.Set
 	Reports   *replica.Table[nodereport.Report]

@@ -34,7 +34,7 @@ func (ob *Observer) Rows() *replica.Table[cluster.Version] { return ob.rows }
 // nothing has changed. The publisher has added this node's current health statuses to the
 // row.
 func (ob *Observer) SendRow(row healthprobe.Row) {
-	if !ob.opts.Gossip.Connected() || ob.canWait(row) && ob.renewRow() {
+	if !ob.opts.Registry.Connected() || ob.canWait(row) && ob.renewRow() {
 		return
 	}
 	ob.sent, ob.sentKeys = row, nil

@@ -27,7 +27,7 @@ const (
 // followSilence probes the targets in the locations of nodes that have fallen silent, are
 // suspected by gossip or have returned. It tells the prober about its surroundings.
 func (ob *Observer) followSilence(l *snapshot.Live, now time.Time) {
-	ages, gossip := ob.reportAges(), ob.opts.Gossip.Gossip()
+	ages, gossip := ob.reportAges(), ob.opts.Registry.Gossip()
 	silent := map[cluster.NodeID]bool{}
 	all, speaking := map[routing.LocationName]bool{ob.opts.Location: true}, map[routing.LocationName]bool{ob.opts.Location: true}
 	var suspects []members.Registration
@@ -85,7 +85,7 @@ func targetsOfSuspects(
 // other nodes there may be about to.
 func (ob *Observer) probeNewlySilent() {
 	l := ob.opts.Live()
-	if l == nil || !ob.opts.Gossip.Connected() {
+	if l == nil || !ob.opts.Registry.Connected() {
 		return
 	}
 	nodes, ages, suspected := ob.opts.Registry.Registered(), ob.reportAges(), map[routing.LocationName]bool{}

@@ -60,7 +60,7 @@ func TestSuspectedFailureIsDetectedAndSaved(t *testing.T) {
 		f := nodetest.Open(t, t.TempDir())
 		defer f.Stop(t)
 		o, c := options(f, &recordingPublisher{}, l), &silentCluster{Members: f.Members, state: cluster.Suspect}
-		o.Registry, o.Gossip, o.Dialer, o.Registerer = c, c, failingDialer{time.Now().Add(step)}, nil
+		o.Registry, o.Dialer, o.Registerer = c, failingDialer{time.Now().Add(step)}, nil
 		ob := openObserver(t, o)
 		if err := ob.Start(); err != nil {
 			t.Fatal(err)
@@ -104,7 +104,7 @@ func TestSilenceStartsAProbeWithinTwoSeconds(t *testing.T) {
 			defer f.Stop(t)
 			o, c := options(f, &recordingPublisher{}, l), &reportingCluster{silentCluster{Members: f.Members}}
 			probes := &countingDialer{}
-			o.Registry, o.Gossip, o.Dialer = c, c, probes
+			o.Registry, o.Dialer = c, probes
 			if err := openObserver(t, o).Start(); err != nil {
 				t.Fatal(err)
 			}

@@ -50,7 +50,7 @@ func (c *silentCluster) Gossip() map[cluster.NodeID]cluster.Member {
 func options(f *nodetest.Fixture, p Publisher, l *snapshot.Live) Options {
 	return Options{
 		Node: nodetest.Name, Location: nodetest.Location, Live: func() *snapshot.Live { return l }, Publisher: p,
-		Registry: f.Members, Gossip: f.Members, RPC: rpc.Mux{}, Records: f.Records, Reports: f.Reports, AllowForgetting: f.Registrations.AllowForgetting,
+		Registry: f.Members, RPC: rpc.Mux{}, Records: f.Records, Reports: f.Reports, AllowForgetting: f.Registrations.AllowForgetting,
 		Event: f.Event, Group: f.Group, State: f.State, Logger: f.Logger, Registerer: f.Registry,
 	}
 }
@@ -77,7 +77,7 @@ func TestIsolation(t *testing.T) {
 		f, p := nodetest.New(t), &recordingPublisher{}
 		c := &silentCluster{Members: f.Members, state: cluster.Alive}
 		o := options(f, p, nil)
-		o.Registry, o.Gossip = c, c
+		o.Registry = c
 		o.AllowForgetting = func(until time.Time) { t.Errorf("nodes may be forgotten until %v, want never", until) }
 		ob := New(o)
 		for elapsed := time.Duration(0); elapsed < 2*AloneAfter; elapsed += Interval {

@@ -36,7 +36,7 @@ func (ob *Observer) Tick(now time.Time) (moved bool) {
 	ob.followClock(now)
 	if ob.prober != nil {
 		ob.checkLag(now)
-		if l := ob.opts.Live(); l != nil && ob.opts.Gossip.Connected() {
+		if l := ob.opts.Live(); l != nil && ob.opts.Registry.Connected() {
 			ob.prober.SetReferences(outsideReferences(ob.opts.Config.References, l.Service, ob.opts.Registry.Registered()))
 			ob.followSilence(l, now)
 		}
@@ -82,11 +82,11 @@ func (ob *Observer) checkLag(now time.Time) {
 		d.lagged = now
 	}
 	d.ticked = now
-	if !ob.opts.Gossip.Connected() {
+	if !ob.opts.Registry.Connected() {
 		return
 	}
 	lagging := !d.lagged.IsZero() && now.Sub(d.lagged) < lagPeriod
-	slow := ob.opts.Gossip.Awareness() > 0 && (lagging || !ob.opts.Gossip.AnyUnreachable())
+	slow := ob.opts.Registry.Awareness() > 0 && (lagging || !ob.opts.Registry.AnyUnreachable())
 	d.slow.Store(slow)
 	ob.prober.Distrust(slow)
 }
@@ -110,7 +110,7 @@ func (ob *Observer) Alone(now time.Time) bool {
 // InTouch reports whether this node has recent reports from most registered
 // locations.
 func (ob *Observer) InTouch() bool {
-	if !ob.opts.Gossip.Connected() {
+	if !ob.opts.Registry.Connected() {
 		return true
 	}
 	return inTouch(ob.opts.Location, ob.opts.Registry.Registered(), ob.reportAges())
@@ -132,10 +132,10 @@ func inTouch(here routing.LocationName, nodes []members.Registration, ages map[c
 // followMembers logs changes in the gossip state of nodes, and reports whether there
 // were any.
 func (ob *Observer) followMembers() (moved bool) {
-	if !ob.opts.Gossip.Connected() {
+	if !ob.opts.Registry.Connected() {
 		return false
 	}
-	for id, m := range ob.opts.Gossip.Gossip() {
+	for id, m := range ob.opts.Registry.Gossip() {
 		was, known := ob.memberStates[id]
 		ob.memberStates[id] = m.State
 		moved = moved || was != m.State
