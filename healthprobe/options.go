@@ -30,9 +30,8 @@ type Options struct {
 	Location routing.LocationName // this node's location
 	Boot     uint64               // increases with every start; defaults to the time of New in nanoseconds
 
-	Prober          Prober          // defaults to a NetProber that uses Resolver
-	Resolver        Resolver        // used by the default Prober and ReferenceProber
-	ReferenceProber ReferenceProber // defaults to a NetReferenceProber that uses Resolver
+	Prober          Prober          // defaults to a NetProber
+	ReferenceProber ReferenceProber // defaults to a NetReferenceProber
 	References      []string        // "host:port"; see also Monitor.SetReferences
 
 	// RequireReference makes the response of a reference the only evidence that this node's
@@ -83,10 +82,10 @@ func (o Options) orDefaults() Options {
 	o.Concurrency = cmp.Or(o.Concurrency, defaultConcurrency)
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	if o.Prober == nil {
-		o.Prober = NewNetProber(ProberOptions{Resolver: o.Resolver})
+		o.Prober = NewNetProber(ProberOptions{})
 	}
 	if o.ReferenceProber == nil {
-		o.ReferenceProber = NetReferenceProber{Resolver: o.Resolver}
+		o.ReferenceProber = NetReferenceProber{}
 	}
 	if o.LastQueries == nil {
 		o.LastQueries = new(arrivals.Log).Last

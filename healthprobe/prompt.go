@@ -10,7 +10,7 @@ import (
 // Suspect probes a target immediately, because there is a sign that it has failed. It
 // does nothing if the target is down or its check has no FastInterval. Repeated calls
 // start at most one probe per FastInterval.
-func (m *Monitor) Suspect(id TargetID) { m.prompt(id, false) }
+func (m *Monitor) Suspect(id TargetID) { m.promptAll([]TargetID{id}, false) }
 
 // SuspectLocation is like Suspect, for the targets of a location that may be lost.
 func (m *Monitor) SuspectLocation(ids []TargetID) { m.promptAll(ids, false) }
@@ -56,15 +56,7 @@ func (w *watch) justResponded() bool {
 }
 
 // Recheck is like Suspect, for a target that is down and may have recovered.
-func (m *Monitor) Recheck(id TargetID) { m.prompt(id, true) }
-
-func (m *Monitor) prompt(id TargetID, ifDown bool) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if w, ok := m.watches.byID[id]; ok && w.tracker.votesDown() == ifDown {
-		w.promptEvery(w.target.Check.FastInterval)
-	}
-}
+func (m *Monitor) Recheck(id TargetID) { m.promptAll([]TargetID{id}, true) }
 
 // promptEvery starts a probe unless it has started one within a period. The lock is held.
 func (w *watch) promptEvery(period time.Duration) {

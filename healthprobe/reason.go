@@ -149,7 +149,7 @@ const (
 )
 
 // timeout is the reason of a probe that ran out of time in p.
-func (p phase) timeout() Reason { return Reason(strings.Join([]string{"timeout", string(p)}, "_")) }
+func (p phase) timeout() Reason { return Reason("timeout_" + p) }
 
 // maxDetail is the most bytes of a Result's Detail.
 const maxDetail = 200

@@ -84,27 +84,19 @@ func (t Target) certificateChain() [][]byte {
 func (t Target) Place() string { return t.Host + " " + t.Addr.String() }
 
 // hostHeader is the value of the Host header field: the custom one, else the
-// target's name, else its address.
+// target's name or address, with the port unless that is the protocol's own.
 func (t Target) hostHeader() string {
 	if t.Check.Host != "" {
 		return t.Check.Host
 	}
-	host := t.Host
-	if host == "" {
-		host = t.Addr.WithZone("").String()
-	}
-	return withPort(host, t.Check)
-}
-
-// withPort appends the port to host unless it is the protocol's own.
-func withPort(host string, c Check) string {
+	host := cmp.Or(t.Host, t.Addr.WithZone("").String())
 	if a, err := netip.ParseAddr(host); err == nil && a.Is6() {
 		host = "[" + host + "]"
 	}
-	if c.Port == c.Protocol.DefaultPort() {
+	if t.Check.Port == t.Check.Protocol.DefaultPort() {
 		return host
 	}
-	return fmt.Sprintf("%s:%d", host, c.Port)
+	return fmt.Sprintf("%s:%d", host, t.Check.Port)
 }
 
 // serverName is the name for SNI and for the check of the certificate: the

@@ -35,8 +35,7 @@ type Surroundings struct {
 	// NameServers lists those of the other locations, as IP:port. A response shows that this location's
 	// public network works, but their silence shows nothing.
 	NameServers []string
-	// StandbyID is the Observer of this node's rows at the other nodes. If it is empty, this node
-	// leaves no targets to them.
+	// StandbyID is the Observer of this node's rows at the other nodes. It is empty on a standalone node.
 	StandbyID string
 }
 
