@@ -136,10 +136,8 @@ func (g *Gateway) drain(ctx context.Context) error {
 	}
 	g.cancel()
 	g.serving.Wait()
-	ticker := time.NewTicker(10 * time.Millisecond)
-	defer ticker.Stop()
 	for since := time.Now(); g.inFlight.Load() > 0 && time.Since(since) < abortGrace; {
-		<-ticker.C
+		time.Sleep(10 * time.Millisecond)
 	}
 	if left := g.inFlight.Load(); left > 0 {
 		err = errors.Join(err, fmt.Errorf("draining the gateway: %d requests are still running after they were cancelled", left))
@@ -154,15 +152,9 @@ func (g *Gateway) drain(ctx context.Context) error {
 func (g *Gateway) drainKeepAlives(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, maxKeepAliveGraces*g.opts.Limits.KeepAliveGrace)
 	defer cancel()
-	ticker := time.NewTicker(max(1, g.opts.Limits.KeepAliveGrace/50))
-	defer ticker.Stop()
+	interval := max(1, g.opts.Limits.KeepAliveGrace/50)
 	closes, since := g.conns.Recycled.Load(), time.Now()
-	for g.conns.Open.Load() > g.stats.Tunnels.Load() {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-		}
+	for g.conns.Open.Load() > g.stats.Tunnels.Load() && backoff.Sleep(ctx.Done(), interval) {
 		if now := g.conns.Recycled.Load(); now != closes {
 			closes, since = now, time.Now()
 		}

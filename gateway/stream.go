@@ -32,8 +32,7 @@ type Stream struct {
 }
 
 // A stream starts as an HTTP upgrade request on a relay connection, with the client's
-// details in headerStream. A node that does not support streams refuses it with
-// ReasonBadRelay, because it has no headerRelay.
+// details in headerStream.
 const (
 	headerStream   = "Meridian-Stream"
 	protocolStream = "meridian-stream"

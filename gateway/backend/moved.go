@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"meridian/internal/backoff"
 	"meridian/internal/network/tcp"
 )
 
@@ -45,10 +46,7 @@ func (o *origin) opener(a *address) func(context.Context, string, netip.AddrPort
 		defer cancel(nil)
 		defer time.AfterFunc(stallCheckInterval, func() {
 			for ctx.Err() == nil && !o.hasMovedFrom(ctx, a) {
-				select {
-				case <-ctx.Done():
-				case <-time.After(stallCheckInterval):
-				}
+				backoff.Sleep(ctx.Done(), stallCheckInterval)
 			}
 			cancel(errMoved)
 		}).Stop()

@@ -385,11 +385,9 @@ func (e *earlyLookup) wait(ctx context.Context) {
 	if e.done == nil {
 		return
 	}
-	t := time.NewTimer(refreshWait)
-	defer t.Stop()
 	select {
 	case <-e.done:
-	case <-t.C:
+	case <-time.After(refreshWait):
 	case <-ctx.Done():
 	}
 }

@@ -1,4 +1,4 @@
 // Package headers decides which HTTP headers a gateway forwards, removes and adds: hop-by-hop
-// headers, the client's identity as proxies report it, Via and the trace context. It also validates
+// headers, the client's identity as proxies report it, CDN-Loop and the request ID. It also validates
 // a request's host and target. Header names must be in canonical form.
 package headers

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -39,12 +40,8 @@ func (e *ConnectError) Unwrap() error { return e.Err }
 // IsExhausted reports whether err means that this machine has run out of ports, file
 // descriptors or buffers.
 func IsExhausted(err error) bool {
-	for _, e := range []syscall.Errno{syscall.EADDRNOTAVAIL, syscall.EMFILE, syscall.ENFILE, syscall.ENOBUFS} {
-		if errors.Is(err, e) {
-			return true
-		}
-	}
-	return false
+	exhausted := []error{syscall.EADDRNOTAVAIL, syscall.EMFILE, syscall.ENFILE, syscall.ENOBUFS}
+	return slices.ContainsFunc(exhausted, func(e error) bool { return errors.Is(err, e) })
 }
 
 // NewTransport returns a transport to one node, for use in Options.Transport. It

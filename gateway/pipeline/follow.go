@@ -14,6 +14,7 @@ import (
 	"meridian/gateway/policy/expr"
 	"meridian/gateway/policy/limit"
 	"meridian/gateway/record"
+	"meridian/internal/backoff"
 )
 
 // headerReason is the field with the reason why a response was created here.
@@ -237,15 +238,8 @@ func (h *host) Wait(ctx context.Context, d time.Duration) error {
 		return policy.ErrNoBudget
 	}
 	h.again, h.target = h.target != nil, nil
-	if d <= 0 {
-		return ctx.Err()
-	}
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
+	if d > 0 && backoff.Sleep(ctx.Done(), d) {
 		return nil
-	case <-ctx.Done():
-		return ctx.Err()
 	}
+	return ctx.Err()
 }

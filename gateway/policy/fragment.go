@@ -152,7 +152,7 @@ func (c *compiler) readFragment(d Document) *parsedFragment {
 		f.report.refuse(src, 0, "", "the fragment exceeds %d bytes, including named values", MaxText)
 		return f
 	}
-	root, m := readMarkup(src, &f.report, MaxElements)
+	root, m := readMarkup(src, &f.report)
 	src.xml = !m.typed
 	library.chargeText(src)
 	library.charge(contributor{file: src.name}, parsedBytes*m.elements)

@@ -73,7 +73,6 @@ type markup struct {
 	i        int
 	open     []*element // open elements, the innermost last; open[0] holds elements without a parent
 	elements int
-	limit    int      // maximum number of elements in this source
 	typed    bool     // something is not valid XML: read expressions as typed
 	comments [][2]int // start and end offsets
 	broken   int      // expressions that are not closed
@@ -81,9 +80,9 @@ type markup struct {
 }
 
 // readMarkup returns a root element that holds the source's elements.
-func readMarkup(src *source, r *report, limit int) (root *element, m *markup) {
+func readMarkup(src *source, r *report) (root *element, m *markup) {
 	root = &element{src: src}
-	m = &markup{src: src, report: r, open: []*element{root}, limit: limit}
+	m = &markup{src: src, report: r, open: []*element{root}}
 	if !utf8.ValidString(src.text) {
 		m.refuse(invalidAt(src.text), "the file is not valid UTF-8; save it as UTF-8")
 		return root, m
@@ -361,7 +360,7 @@ func (m *markup) resync() {
 func (m *markup) room(at int) bool {
 	m.elements++
 	switch {
-	case m.elements > m.limit:
+	case m.elements > MaxElements:
 		m.refuse(at, "the document has more than %d elements", MaxElements)
 	case len(m.open) > MaxDepth:
 		m.refuse(at, "elements are nested more than %d levels deep", MaxDepth)

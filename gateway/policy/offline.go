@@ -15,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"meridian/gateway/headers"
 	"meridian/gateway/policy/expr"
 	"meridian/gateway/wire/urlpath"
 )
@@ -295,14 +296,10 @@ func Arrive(r *http.Request, client netip.Addr, id string) {
 	default:
 		r.Header.Del("Content-Length")
 	}
-	address := client.Unmap().WithZone("").String()
-	node := address
-	if client.Unmap().Is6() {
-		node = "[" + address + "]"
-	}
+	client = client.Unmap().WithZone("")
 	for name, value := range map[string]string{
-		"X-Forwarded-For": address, "X-Forwarded-Proto": r.URL.Scheme, "X-Forwarded-Host": r.Host,
-		"Forwarded": `for="` + node + `";host="` + r.Host + `";proto=` + r.URL.Scheme, "X-Request-Id": id,
+		"X-Forwarded-For": client.String(), "X-Forwarded-Proto": r.URL.Scheme, "X-Forwarded-Host": r.Host,
+		"Forwarded": headers.ForwardedElement(client, r.Host, r.URL.Scheme), "X-Request-Id": id,
 	} {
 		if r.Header.Get(name) == "" {
 			r.Header.Set(name, value)

@@ -47,7 +47,7 @@ func compileDocument(d Document, s Scope, o Options) (*Tree, Problems) {
 		return nil, r.sorted()
 	}
 	library.chargeText(src)
-	root, m := readMarkup(src, r, MaxElements)
+	root, m := readMarkup(src, r)
 	src.xml = !m.typed
 	c.secrets = slices.Clone(src.secrets)
 	t := &Tree{file: d.Name, scope: s}

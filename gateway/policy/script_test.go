@@ -27,7 +27,7 @@ func TestEveryElementHasCase(t *testing.T) {
 	}
 	scripts(t, "run", func(_ *testing.T, s *script) {
 		src, _ := newSource(s.o.Document, &s.o.Options)
-		root, _ := readMarkup(src, &report{}, MaxElements)
+		root, _ := readMarkup(src, &report{})
 		visit(root)
 	})
 	for _, k := range catalogue() {
