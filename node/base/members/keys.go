@@ -85,34 +85,24 @@ func (g *GossipKeys) requestKeys(ctx context.Context, o keyRequest) (held map[st
 // KeyUse reports which nodes have and use each gossip key.
 func (g *GossipKeys) KeyUse(ctx context.Context) []api.KeyUse {
 	held, failed := g.requestKeys(ctx, keyRequest{})
-	uses := map[string]*api.KeyUse{}
-	for name, keys := range held {
-		for i, k := range keys {
-			u := uses[k]
-			if u == nil {
-				u = &api.KeyUse{Fingerprint: k}
-				uses[k] = u
-			}
-			u.Nodes = append(u.Nodes, name)
-			if i == 0 {
-				u.Using = append(u.Using, name)
-			}
-		}
-	}
 	var out []api.KeyUse
-	for _, u := range uses {
-		for name := range held {
-			if !slices.Contains(u.Nodes, name) {
+	keys := slices.Concat(slices.Collect(maps.Values(held))...)
+	slices.Sort(keys)
+	for _, key := range slices.Compact(keys) {
+		u := api.KeyUse{Fingerprint: key, Unknown: slices.Sorted(maps.Keys(failed))}
+		for _, name := range slices.Sorted(maps.Keys(held)) {
+			switch at := slices.Index(held[name], key); {
+			case at < 0:
 				u.Lacking = append(u.Lacking, name)
+			case at == 0:
+				u.Using = append(u.Using, name)
+				fallthrough
+			default:
+				u.Nodes = append(u.Nodes, name)
 			}
 		}
-		u.Unknown = slices.Sorted(maps.Keys(failed))
-		slices.Sort(u.Nodes)
-		slices.Sort(u.Using)
-		slices.Sort(u.Lacking)
-		out = append(out, *u)
+		out = append(out, u)
 	}
-	slices.SortFunc(out, func(a, b api.KeyUse) int { return cmp.Compare(a.Fingerprint, b.Fingerprint) })
 	return out
 }
 

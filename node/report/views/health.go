@@ -1,6 +1,7 @@
 package views
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -66,8 +67,8 @@ func (vw *Views) target(l *snapshot.Live, m *configs.Monitor, v *healthprobe.Ver
 		Votes:      []api.Vote{vote(v, row)},
 	}
 	t.Check = strings.Join(append([]string{m.Check.Summary()}, t.Monitor.AdditionalChecks...), " + ")
-	if a := firstValid(m, v); a != "" {
-		t.Address = a
+	if a := cmp.Or(m.Addr, v.Last.Addr); a.IsValid() {
+		t.Address = a.String()
 	}
 	t.AwaitsRelease = v.Waiting == "release" && verdict.Health != routing.Up
 	if verdict.Health != routing.Up {
@@ -113,16 +114,6 @@ func (l liveView) downAddresses() (out []api.Problem) {
 			"%s is up, but some addresses of %s are down (%s). For details, run: meridian health probe %[1]s", id, m.Host, problems.Abbreviate(addresses)))
 	}
 	return out
-}
-
-func firstValid(m *configs.Monitor, v *healthprobe.Verdict) string {
-	switch {
-	case m.Addr.IsValid():
-		return m.Addr.String()
-	case v.Last.Addr.IsValid():
-		return v.Last.Addr.String()
-	}
-	return ""
 }
 
 // vote returns the vote of this node's location.

@@ -66,22 +66,10 @@ func sentTo(l *snapshot.Live, id routing.ProfileID, client netip.Prefix) (out []
 		return []string{string(plan.Locations[set.Location].Name)}
 	}
 	for _, e := range set.Endpoints {
-		if at := string(placeOf(plan, e)); at != "" && !slices.Contains(out, at) {
+		profile, i := l.Structure.Endpoint(e)
+		if at := string(plan.Profiles[profile].Endpoints[i].Location); at != "" && !slices.Contains(out, at) {
 			out = append(out, at)
 		}
 	}
 	return out
-}
-
-// placeOf returns the location of an endpoint, or "" if the plan gives none.
-func placeOf(plan *routing.Plan, id routing.EndpointID) routing.LocationName {
-	at := int(id)
-	for i := range plan.Profiles {
-		endpoints := plan.Profiles[i].Endpoints
-		if at < len(endpoints) {
-			return endpoints[at].Location
-		}
-		at -= len(endpoints)
-	}
-	return ""
 }

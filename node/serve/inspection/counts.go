@@ -147,13 +147,8 @@ func sumArrivals(l *snapshot.Live, name routing.LocationName, reports []gatewayR
 	out.Networks, out.From, out.LastLate = len(networks), newestNetworks(networks), api.Instant(last)
 	out.PastTTL, out.PastFrom = len(keep), newestNetworks(keep)
 	if ages.Count() > 0 {
-		for _, q := range []struct {
-			of   float64
-			into **float64
-		}{{0.5, &out.T50}, {0.95, &out.T95}, {0.99, &out.T99}} {
-			age := ages.Quantile(q.of).Seconds()
-			*q.into = &age
-		}
+		quantile := func(q float64) *float64 { return new(ages.Quantile(q).Seconds()) }
+		out.T50, out.T95, out.T99 = quantile(0.5), quantile(0.95), quantile(0.99)
 	}
 	return out
 }

@@ -3,6 +3,7 @@ package roster
 import (
 	"context"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -91,12 +92,7 @@ func (r *Roster) describe(n *intent.Node) {
 func (r *Roster) Update() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	voters := []routing.LocationName{}
-	for _, location := range r.o.Registry.Voters() {
-		voters = append(voters, location)
-	}
-	slices.Sort(voters)
-	voters = slices.Compact(voters)
+	voters := slices.Compact(slices.Sorted(maps.Values(r.o.Registry.Voters())))
 	leaving, names := map[string]bool{}, map[string]cluster.NodeID{}
 	for _, node := range r.o.Registry.Registered() {
 		names[node.Name] = node.ID
