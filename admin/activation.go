@@ -22,7 +22,7 @@ type activationInput[B any] struct {
 func (r *routes) addActivation() {
 	order(r, spec{
 		method: http.MethodPatch, path: "/v1/profiles/{profile}/activation", id: "patchProfileActivation",
-		role: api.Operator, needs: r.switches(), limited: ownerOf("profile/{profile}"),
+		role: api.Operator, limited: ownerOf("profile/{profile}"),
 		summary: "Activate a location for a profile with singleActive, or remove that override",
 		detail: "Any node accepts the request, even without a majority. While the override applies, automatic failover " +
 			"and the majority rule are off for the profile. Unless wait is none, the call also waits until the location " +
@@ -30,30 +30,29 @@ func (r *routes) addActivation() {
 	}, func(in *activationInput[api.ActivationPatch]) ordered[api.Change] {
 		s := setting{object: "profileActivation/" + in.Profile, property: "activeLocation", lease: in.Body.For}
 		if in.Body.Location != nil {
-			s.value = new(r.locationID(*in.Body.Location))
+			s.value = new(r.sources.Names.LocationID(*in.Body.Location))
 		}
 		return r.set(s, in.Body.Reason, in.Body.Bypass)
 	})
-	elections := source{"active locations", r.sources.Active != nil}
 	order(r, spec{
 		method: http.MethodPost, path: "/v1/profiles/{profile}/switchover", id: "switchoverProfile",
-		role: api.Operator, needs: elections, limited: ownerOf("profile/{profile}"),
+		role: api.Operator, limited: ownerOf("profile/{profile}"),
 		summary: "Move a profile with singleActive to another location",
 		detail: "Drains the active location, holds requests, and opens the new location when it is ready. If that takes " +
 			"longer than the timeout, the status is 202, and the notes say what to do. Repeat the call to keep waiting.",
 	}, func(in *activationInput[api.Switchover]) ordered[api.Change] {
 		do := func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
-			return r.sources.Active.Switchover(ctx, in.Profile, r.locationID(in.Body.Location), in.Body.Pause, t)
+			return r.sources.Active.Switchover(ctx, in.Profile, r.sources.Names.LocationID(in.Body.Location), in.Body.Pause, t)
 		}
 		return ordered[api.Change]{target: "profile/" + in.Profile, reason: in.Body.Reason, do: do}
 	})
 	order(r, spec{
 		method: http.MethodPost, path: "/v1/profiles/{profile}/release", id: "releaseProfileLocation",
-		role: api.Operator, needs: elections, limited: ownerOf("profile/{profile}"),
+		role: api.Operator, limited: ownerOf("profile/{profile}"),
 		summary: "Make a deposed location a standby again", detail: "The active location does not change.",
 	}, func(in *activationInput[api.LocationRelease]) ordered[api.Change] {
 		do := func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
-			return r.sources.Active.Release(ctx, in.Profile, r.locationID(in.Body.Location), t)
+			return r.sources.Active.Release(ctx, in.Profile, r.sources.Names.LocationID(in.Body.Location), t)
 		}
 		return ordered[api.Change]{target: "profile/" + in.Profile, reason: in.Body.Reason, do: do}
 	})

@@ -421,13 +421,18 @@ type auditInput struct {
 
 func (r *routes) addAudit() {
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/audit", id: "listAudit", summary: "List audit log entries", role: api.Operator, needs: source{"audit log", r.audit != nil},
+		method: http.MethodGet, path: "/v1/audit", id: "listAudit", summary: "List audit log entries", role: api.Operator,
 		detail: "Returns this node's audit log, oldest first. It records every change that was requested from this node, and a rate-limited sample of rejected requests. " +
 			"Each entry contains the hash of the previous one. Use meridian audit verify to check the files.",
-	}, func(_ context.Context, in *auditInput) (api.Audit, error) { return r.audit.List(in.After, in.Limit) })
+	}, func(_ context.Context, in *auditInput) (api.Audit, error) {
+		if r.audit == nil {
+			return api.Audit{}, unsupported("audit log")
+		}
+		return r.audit.List(in.After, in.Limit)
+	})
 	add(r, spec{
 		method: http.MethodGet, path: "/v1/cluster/audit", id: "listClusterAudit", role: api.Operator,
-		summary: "List the audit log entries of all nodes", needs: source{"history", r.sources.Audit != nil},
+		summary: "List the audit log entries of all nodes",
 		detail: "Merges this node's copies of the audit logs of all current and former nodes, " +
 			"verifies each hash chain, and names the nodes whose entries may be missing.",
 	}, func(ctx context.Context, q *api.AuditQuery) (api.ClusterAudit, error) {

@@ -23,7 +23,7 @@ const loopbackName = "loopback"
 // gate authenticates callers.
 type gate struct {
 	tokens       Authenticator // nil if tokens are not configured
-	identities   Identities    // may be nil
+	identities   Identities
 	required     bool
 	certificates *certificates // nil if TLS is disabled
 	roles        map[string]api.Role
@@ -44,18 +44,9 @@ func (g *gate) inForce(c *caller) bool {
 	if c.socket {
 		return false
 	}
-	return g.required || c.beyond || g.clientCAs() || g.tokens != nil && g.tokens.AnyToken() || g.settings().Enabled
+	return g.required || c.beyond || g.clientCAs() || g.tokens != nil && g.tokens.AnyToken() ||
+		g.identities.Settings().Enabled
 }
-
-func (g *gate) settings() IdentitySettings {
-	if g.identities == nil {
-		return IdentitySettings{}
-	}
-	return g.identities.Settings()
-}
-
-// isIdentity reports whether a bearer token is a session or an identity token that this node can check.
-func (g *gate) isIdentity(bearer string) bool { return g.identities != nil && api.IsIdentity(bearer) }
 
 func (g *gate) clientCAs() bool { return g.certificates != nil && g.certificates.files.ClientCAs != "" }
 
@@ -65,7 +56,7 @@ func (g *gate) clientCAs() bool { return g.certificates != nil && g.certificates
 // is not required, and the zero Principal if it is. Invalid credentials are an error.
 func (g *gate) identify(r *http.Request) (Principal, error) {
 	if r.Method == http.MethodDelete && r.URL.Path == ownSessionPath {
-		if bearer, _ := bearerOf(r); g.isIdentity(bearer) {
+		if bearer, _ := bearerOf(r); api.IsIdentity(bearer) {
 			if p, err := g.principalOf(r.Context(), bearer); err != nil && p.Session != "" {
 				p.Role = api.Viewer // only for ending the session, which a later plan could accept again
 				return p, nil
@@ -114,7 +105,7 @@ func fitsBearer(text string) bool {
 // principalOf returns the principal of any kind of bearer token.
 func (g *gate) principalOf(ctx context.Context, bearer string) (Principal, error) {
 	switch {
-	case g.isIdentity(bearer):
+	case api.IsIdentity(bearer):
 		return g.identities.Authenticate(ctx, bearer)
 	case g.tokens == nil:
 		return Principal{}, api.Errorf(api.Unauthorized, "this node does not accept tokens")
@@ -129,7 +120,7 @@ func (g *gate) principalOf(ctx context.Context, bearer string) (Principal, error
 // authenticate is like principalOf, but refuses the tokens of an address with too many recent failures.
 // Sessions and identity tokens expire routinely, so they are not counted.
 func (g *gate) authenticate(ctx context.Context, c *caller, bearer string) (Principal, error) {
-	if g.isIdentity(bearer) {
+	if api.IsIdentity(bearer) {
 		return g.principalOf(ctx, bearer)
 	}
 	if wait, ok := g.failures.allows(c.source); !ok {

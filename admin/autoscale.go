@@ -22,9 +22,8 @@ type unitsInput struct {
 
 func (r *routes) addAutoscale() {
 	scaled := r.sources.Autoscale
-	needs := source{"plan", scaled != nil}
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/autoscale", id: "listAutoscale", summary: "List the scaling state of all locations", needs: needs,
+		method: http.MethodGet, path: "/v1/autoscale", id: "listAutoscale", summary: "List the scaling state of all locations",
 		detail: "A unit is a node with the gateway role. The result includes the latest rule evaluation from the node that scales each location.",
 	}, func(ctx context.Context, _ *struct{}) (api.AutoscaleList, error) {
 		all, err := scaled.Autoscale(ctx, "")
@@ -34,23 +33,23 @@ func (r *routes) addAutoscale() {
 		return api.AutoscaleList{Locations: all}, err
 	})
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/autoscale/{id}", id: "getAutoscale", summary: "Get the scaling state of a location", needs: needs,
+		method: http.MethodGet, path: "/v1/autoscale/{id}", id: "getAutoscale", summary: "Get the scaling state of a location",
 	}, func(ctx context.Context, in *LocationPath) (api.Autoscale, error) {
-		all, err := scaled.Autoscale(ctx, r.locationID(in.ID))
+		all, err := scaled.Autoscale(ctx, r.sources.Names.LocationID(in.ID))
 		if err != nil || len(all) == 0 {
 			return api.Autoscale{}, err
 		}
 		return all[0], nil
 	})
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/scalings", id: "listScalings", summary: "List scaling operations, newest first", needs: needs,
+		method: http.MethodGet, path: "/v1/scalings", id: "listScalings", summary: "List scaling operations, newest first",
 		detail: "Up to 50 operations are stored for each location.",
 	}, r.scalings)
 	order(r, spec{
-		method: http.MethodPut, path: "/v1/autoscale/{id}/units", id: "orderUnits", summary: "Set the number of units in a location", role: api.Operator, needs: needs,
+		method: http.MethodPut, path: "/v1/autoscale/{id}/units", id: "orderUnits", summary: "Set the number of units in a location", role: api.Operator,
 		detail: "Any node accepts the request, and a node in the location that has a scaling driver executes it. The number stays until an autoscale rule fires or it is outside the autoscale limits.",
 	}, func(in *unitsInput) ordered[api.Change] {
-		id := r.locationID(in.ID)
+		id := r.sources.Names.LocationID(in.ID)
 		return ordered[api.Change]{"location/" + id, in.Body.Reason, nil, func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
 			return scaled.OrderUnits(ctx, id, in.Body.Units, t)
 		}}
@@ -61,7 +60,7 @@ func (r *routes) addAutoscale() {
 func (r *routes) scalings(_ context.Context, in *scalingsInput) (out api.Scalings, err error) {
 	location := ""
 	if in.Location != "" {
-		location = r.locationID(in.Location)
+		location = r.sources.Names.LocationID(in.Location)
 	}
 	out.Scalings, err = r.sources.Autoscale.Scalings(location)
 	slices.SortStableFunc(out.Scalings, func(a, b api.Scaling) int { return cmp.Or(b.At.Compare(a.At), cmp.Compare(a.Location, b.Location)) })

@@ -121,18 +121,6 @@ func backendRequests() []orderRequest {
 	}
 }
 
-// TestNoBackendsHere: a node without a gateway says that it has none.
-func TestNoBackendsHere(t *testing.T) {
-	f := start(t, nil)
-	for method, path := range map[string]string{"GET": "/v1/backends", "PATCH": "/v1/backends/test1", "POST": "/v1/request"} {
-		body := map[string]string{"PATCH": `{"disabled":true}`, "POST": `{"url":"http://h/"}`}[method]
-		resp, got := f.send(t, method, path, body)
-		if fault := fault(t, resp, got); fault.Code != api.Unsupported {
-			t.Errorf("%s %s: got %+v, want %s", method, path, fault, api.Unsupported)
-		}
-	}
-}
-
 // TestBackendListsAreNeverNull: what a source leaves out is an empty list.
 func TestBackendListsAreNeverNull(t *testing.T) {
 	b, err := json.Marshal(api.Backends{Backends: []api.Backend{{Name: "a", Nodes: []api.BackendState{{}}}}})

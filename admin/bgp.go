@@ -30,13 +30,12 @@ type bgpRouteInput struct {
 }
 
 func (r *routes) addBGP() {
-	needs := source{"BGP routes", r.sources.BGP != nil}
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/bgp/routes", id: "listBGPRoutes", needs: needs,
+		method: http.MethodGet, path: "/v1/bgp/routes", id: "listBGPRoutes",
 		summary: "List this node's BGP routes, and whether to announce them",
 	}, r.bgpRoutes)
 	add(r, spec{
-		method: http.MethodPut, path: "/v1/bgp/speaker", id: reportBGPSpeaker, needs: needs, role: api.Operator,
+		method: http.MethodPut, path: "/v1/bgp/speaker", id: reportBGPSpeaker, role: api.Operator,
 		summary: "Report which routes the BGP speaker has enabled",
 		detail: "The report is trusted for 5 s, and is not audited. Other nodes rely on it before they withdraw a route. " +
 			"Returns the same result as listBGPRoutes.",
@@ -44,7 +43,7 @@ func (r *routes) addBGP() {
 
 	schema := r.huma.OpenAPI().Components.Schemas.Schema(reflect.TypeFor[api.Ready](), true, "")
 	serve(r, spec{
-		method: http.MethodGet, path: routeReadyPath + "{name}", id: "getBGPRouteReady", needs: needs,
+		method: http.MethodGet, path: routeReadyPath + "{name}", id: "getBGPRouteReady",
 		summary: "Check whether to announce a BGP route", role: open, limited: allowed,
 		detail: "Returns 200 if the route should be announced. Otherwise it returns 503 with the reason.",
 		responses: map[string]*huma.Response{"503": {

@@ -18,8 +18,8 @@ func (r *routes) addCache() {
 	add(r, spec{
 		method: http.MethodPost, path: "/v1/cache/purge", id: "purgeCache", summary: "Purge cached responses and values on all gateways",
 		limited: checked,
-		role:    api.Operator, needs: source{"cache", r.sources.Cache != nil},
-		detail: "A gateway that cannot be reached applies the purge when it is back, and complete is false.",
+		role:    api.Operator,
+		detail:  "A gateway that cannot be reached applies the purge when it is back, and complete is false.",
 	}, func(ctx context.Context, in *struct{ Body api.CachePurge }) (api.CachePurged, error) {
 		p := in.Body
 		if err := p.Validate(); err != nil {

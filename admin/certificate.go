@@ -29,16 +29,15 @@ type revokeInput struct {
 
 func (r *routes) addCertificates() {
 	certificates := r.sources.Certificates
-	needs := source{"certificates", certificates != nil}
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/certificates", id: "listCertificates", summary: "List certificates", needs: needs,
+		method: http.MethodGet, path: "/v1/certificates", id: "listCertificates", summary: "List certificates",
 		detail: "Returns the ACME certificates of the service and the certificate files of this node. Private keys are never returned.",
 	}, func(ctx context.Context, _ *struct{}) (api.Certificates, error) {
 		all, err := certificates.Certificates(ctx)
 		return api.Certificates{Certificates: all}, err
 	})
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/certificates/{host}", id: "getCertificate", summary: "Get the certificate for a host", needs: needs,
+		method: http.MethodGet, path: "/v1/certificates/{host}", id: "getCertificate", summary: "Get the certificate for a host",
 	}, func(ctx context.Context, in *HostPath) (api.Certificate, error) {
 		all, err := certificates.Certificates(ctx)
 		for i := range all {
@@ -52,7 +51,7 @@ func (r *routes) addCertificates() {
 		return api.Certificate{}, err
 	})
 	order(r, spec{
-		method: http.MethodPost, path: "/v1/certificates/{host}/renew", id: "renewCertificate", summary: "Renew a certificate now", role: api.Operator, needs: needs,
+		method: http.MethodPost, path: "/v1/certificates/{host}/renew", id: "renewCertificate", summary: "Renew a certificate now", role: api.Operator,
 		detail: "Returns without waiting for the new certificate. The old one stays in use until the new one is issued.",
 	}, func(in *renewInput) ordered[api.Change] {
 		return ordered[api.Change]{"certificate/" + in.host(), orNone(in.Body).Reason, nil, func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
@@ -60,7 +59,7 @@ func (r *routes) addCertificates() {
 		}}
 	})
 	order(r, spec{
-		method: http.MethodPost, path: "/v1/certificates/{host}/revoke", id: "revokeCertificate", summary: "Revoke a certificate and order a replacement", role: api.Operator, needs: needs,
+		method: http.MethodPost, path: "/v1/certificates/{host}/revoke", id: "revokeCertificate", summary: "Revoke a certificate and order a replacement", role: api.Operator,
 		detail: "Returns when the authority has confirmed the revocation. Gateways present the revoked certificate until its replacement is issued.",
 	}, func(in *revokeInput) ordered[api.Change] {
 		body := orNone(in.Body)

@@ -20,9 +20,8 @@ func (in *changeInput) input() *MutationParams {
 }
 
 func (r *routes) addChanges() {
-	record := source{"record of changes", r.sources.Changes != nil}
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/changes", id: "listChanges", summary: "List the changes that this node accepted or received, newest first", needs: record,
+		method: http.MethodGet, path: "/v1/changes", id: "listChanges", summary: "List the changes that this node accepted or received, newest first",
 		limited: filtered,
 	}, func(ctx context.Context, in *limitInput) (api.Changes, error) {
 		all, err := r.sources.Changes.Changes(ctx, limitBeforeFilter(ctx, in.Limit))
@@ -30,7 +29,7 @@ func (r *routes) addChanges() {
 		return api.Changes{Changes: all}, err
 	})
 	order(r, spec{
-		method: http.MethodGet, path: "/v1/changes/{id}", id: "getChange", summary: "Get a change and the nodes that have applied it", needs: record,
+		method: http.MethodGet, path: "/v1/changes/{id}", id: "getChange", summary: "Get a change and the nodes that have applied it",
 		limited: checked,
 		detail:  "Returns 200 if the requested nodes have applied the change, and 202 if some have not.",
 	}, func(in *changeInput) ordered[api.Change] {

@@ -9,13 +9,12 @@ import (
 
 func (r *routes) addDNSSEC() {
 	keys := r.sources.DNSSEC
-	needs := source{"DNSSEC keys", keys != nil}
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/dnssec", id: "getDNSSEC", summary: "Get the DNSSEC status of all zones", needs: needs,
+		method: http.MethodGet, path: "/v1/dnssec", id: "getDNSSEC", summary: "Get the DNSSEC status of all zones",
 		detail: "Private keys are never returned.",
 	}, func(ctx context.Context, _ *struct{}) (api.DNSSEC, error) { return keys.DNSSEC(ctx) })
 	order(r, spec{
-		method: http.MethodPost, path: "/v1/dnssec/rollover", id: "startKeyRollover", summary: "Start a DNSSEC key rollover", role: api.Admin, needs: needs,
+		method: http.MethodPost, path: "/v1/dnssec/rollover", id: "startKeyRollover", summary: "Start a DNSSEC key rollover", role: api.Admin,
 		detail: "The old key keeps signing until the parent zone has replaced its DS record and that record has expired from caches.",
 	}, func(in *orderOf[api.DNSSECRollover]) ordered[api.Change] {
 		return ordered[api.Change]{"dnssec", in.Body.Reason.Reason, in.Body.Bypass, func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
@@ -24,7 +23,7 @@ func (r *routes) addDNSSEC() {
 		}}
 	})
 	order(r, spec{
-		method: http.MethodPost, path: "/v1/dnssec/keys", id: "importKeys", summary: "Import DNSSEC keys", role: api.Admin, needs: needs,
+		method: http.MethodPost, path: "/v1/dnssec/keys", id: "importKeys", summary: "Import DNSSEC keys", role: api.Admin,
 		detail: "If the zone already has keys, this starts a rollover to the imported ones.",
 	}, func(in *orderOf[api.DNSSECImport]) ordered[api.Change] {
 		return ordered[api.Change]{"dnssec", in.Body.Reason.Reason, in.Body.Bypass, func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
@@ -33,7 +32,7 @@ func (r *routes) addDNSSEC() {
 		}}
 	})
 	order(r, spec{
-		method: http.MethodPost, path: "/v1/dnssec/rollover/cancel", id: "cancelKeyRollover", summary: "Cancel a DNSSEC key rollover", role: api.Admin, needs: needs,
+		method: http.MethodPost, path: "/v1/dnssec/rollover/cancel", id: "cancelKeyRollover", summary: "Cancel a DNSSEC key rollover", role: api.Admin,
 		detail: "The previous key becomes current again. The new key keeps signing while resolvers may depend on it.",
 	}, func(in *orderOf[api.DNSSECRollover]) ordered[api.Change] {
 		return ordered[api.Change]{"dnssec", in.Body.Reason.Reason, in.Body.Bypass, func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
@@ -42,7 +41,7 @@ func (r *routes) addDNSSEC() {
 		}}
 	})
 	order(r, spec{
-		method: http.MethodPost, path: "/v1/dnssec/ds", id: "confirmDS", summary: "Confirm the DS record of a zone", role: api.Admin, needs: needs,
+		method: http.MethodPost, path: "/v1/dnssec/ds", id: "confirmDS", summary: "Confirm the DS record of a zone", role: api.Admin,
 		detail: "Use this if the primary cannot check the parent zone. A wrong confirmation can make validation fail.",
 	}, func(in *orderOf[api.DSConfirmation]) ordered[api.Change] {
 		return ordered[api.Change]{"dnssec", in.Body.Reason.Reason, in.Body.Bypass, func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {

@@ -47,13 +47,12 @@ func reportResponses() map[string]*huma.Response {
 
 func (r *routes) addDrills() {
 	drills := r.sources.Drills
-	runner := source{"drills", drills != nil}
 	order(r, spec{
-		method: http.MethodPost, path: "/v1/drills", id: "startDrill", summary: "Start a drill", role: api.Operator, needs: runner,
+		method: http.MethodPost, path: "/v1/drills", id: "startDrill", summary: "Start a drill", role: api.Operator,
 		limited: checked,
 		detail:  "Takes a location out of service for a limited time and measures the effect. The response includes the findings of the checks that run first. If a check fails, the status is 409 unless force is set. If receiving locations are scaled first, the call waits up to timeout for their gateways. With dryRun, only the checks run.",
 	}, func(in *orderOf[api.DrillOrder]) ordered[api.Change] {
-		in.Body.Location = r.locationID(in.Body.Location)
+		in.Body.Location = r.sources.Names.LocationID(in.Body.Location)
 		return ordered[api.Change]{"location/" + in.Body.Location, in.Body.Reason, in.Body.Bypass, func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
 			if err := cmp.Or(r.authorizeDrill(ctx, &in.Body), checkDrill(&in.Body)); err != nil {
 				return api.Change{}, err
@@ -62,7 +61,7 @@ func (r *routes) addDrills() {
 		}}
 	})
 	order(r, spec{
-		method: http.MethodPost, path: "/v1/drills/{id}/abort", id: "abortDrill", summary: "Abort a drill", role: api.Operator, needs: runner,
+		method: http.MethodPost, path: "/v1/drills/{id}/abort", id: "abortDrill", summary: "Abort a drill", role: api.Operator,
 		limited: ownerOf("drill/{id}"),
 		detail:  "Any node accepts the request.",
 	}, func(in *abortDrillInput) ordered[api.Change] {
@@ -75,13 +74,12 @@ func (r *routes) addDrills() {
 
 func (r *routes) addReports() {
 	reports := r.sources.Reports
-	archive := source{"drills", reports != nil}
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/drills", id: "listDrills", summary: "List drills, newest first, and drill schedules", needs: archive,
+		method: http.MethodGet, path: "/v1/drills", id: "listDrills", summary: "List drills, newest first, and drill schedules",
 		limited: filtered,
 	}, func(ctx context.Context, in *limitInput) (api.Drills, error) { return r.ownDrills(ctx, in.Limit) })
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/drills/{id}", id: "getDrill", summary: "Get a drill and its traffic over time", needs: archive,
+		method: http.MethodGet, path: "/v1/drills/{id}", id: "getDrill", summary: "Get a drill and its traffic over time",
 		limited: ownerOf("drill/{id}"),
 	}, func(ctx context.Context, in *getDrillInput) (api.Drill, error) {
 		ctx, cancel := in.limit(ctx)
@@ -89,7 +87,7 @@ func (r *routes) addReports() {
 		return reports.Drill(ctx, in.ID)
 	})
 	serve(r, spec{
-		method: http.MethodGet, path: "/v1/drills/{id}/report", id: "getDrillReport", summary: "Get the report of a drill", needs: archive,
+		method: http.MethodGet, path: "/v1/drills/{id}/report", id: "getDrillReport", summary: "Get the report of a drill",
 		limited:   ownerOf("drill/{id}"),
 		responses: reportResponses(),
 	}, func(ctx context.Context, in *drillReportInput) (*reportAnswer, error) {

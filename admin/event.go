@@ -40,7 +40,7 @@ func (in *eventsInput) start() string { return cmp.Or(in.LastEventID, in.After) 
 func (r *routes) addEvents() {
 	list := r.huma.OpenAPI().Components.Schemas.Schema(reflect.TypeFor[api.Events](), true, "")
 	serve(r, spec{
-		method: http.MethodGet, path: "/v1/events", id: "listEvents", summary: "List or stream events", needs: source{"event log", r.sources.Events != nil},
+		method: http.MethodGet, path: "/v1/events", id: "listEvents", summary: "List or stream events",
 		limited: filtered,
 		detail:  "With timeline or a filter, returns the newest matching events from the cluster's timeline. Otherwise, or with after, returns the events that this node has logged since it started. With Accept: text/event-stream, it returns that log as server-sent events, starting with the stored events after Last-Event-ID. The data of each is an Event. If some events are no longer stored, the stream starts with an event of the kind events_lost.",
 		responses: map[string]*huma.Response{"200": {Description: "Events, oldest first", Content: map[string]*huma.MediaType{
@@ -52,17 +52,14 @@ func (r *routes) addEvents() {
 // eventQuery validates the filters, and converts names to their canonical form.
 func (r *routes) eventQuery(in *eventsInput) (api.EventQuery, error) {
 	q := api.EventQuery{Since: in.Since, Until: in.Until, Profile: in.Profile, Location: in.Location, Limit: in.Limit}
-	if r.sources.Timeline == nil && (in.Timeline || q.Filtered()) {
-		return q, api.Errorf(api.Unsupported, "this node has no timeline")
-	}
 	if !q.Covers(q.Since) {
 		return q, api.Errorf(api.Invalid, "since (%s) must not be after until (%s)", q.Since.Format(time.RFC3339), q.Until.Format(time.RFC3339))
 	}
-	if q.Profile != "" && r.sources.Owners != nil {
+	if q.Profile != "" {
 		q.Profile = cmp.Or(r.sources.Owners.ProfileName(q.Profile), q.Profile)
 	}
 	if q.Location != "" {
-		q.Location = cmp.Or(r.locationID(q.Location), q.Location)
+		q.Location = cmp.Or(r.sources.Names.LocationID(q.Location), q.Location)
 	}
 	return q, nil
 }

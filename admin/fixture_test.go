@@ -16,6 +16,7 @@ import (
 
 	"meridian/admin"
 	"meridian/admin/api"
+	"meridian/routing"
 )
 
 // fakeNode is every source at once, with made-up but complete answers.
@@ -159,8 +160,19 @@ type fixture struct {
 }
 
 func sources(node *fakeNode, events *admin.EventLog) admin.Sources {
-	return admin.Sources{Readiness: node, Status: node, Resolver: node, Health: node, Profiles: node, Locations: node, Geo: node, Zone: node, Events: events}
+	return clusterSources(admin.Sources{
+		Readiness: node, Status: node, Resolver: node, Replay: node, Health: node, Profiles: node, Locations: node,
+		Geo: node, Zone: node, Events: events, Timeline: node, Names: node, Owners: node, Identities: &fakeIdentities{},
+		Audit:     func(context.Context, api.AuditQuery) (api.ClusterAudit, error) { return api.ClusterAudit{}, nil },
+		AwaitPlan: func(context.Context) {},
+	}, &fakeCluster{})
 }
+
+func (*fakeNode) Query(context.Context, api.EventQuery) (api.Events, error) { return api.Events{}, nil }
+func (*fakeNode) Matches(api.EventQuery, api.Event) bool                    { return true }
+func (*fakeNode) LocationID(text string) string                             { return string(routing.ParseLocationName(text)) }
+func (*fakeNode) Owns([]string, string) bool                                { return false }
+func (*fakeNode) ProfileName(text string) string                            { return text }
 
 func start(t *testing.T, change func(*admin.Options)) *fixture {
 	t.Helper()

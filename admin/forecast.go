@@ -32,7 +32,6 @@ func (r *routes) addForecasts() {
 		method: http.MethodPost, path: "/v1/simulate", id: "simulate", summary: "Simulate the effect of a change on clients", role: api.Viewer, large: true,
 		limited: checked,
 		detail:  "Returns where clients would be sent, their round-trip times, and which locations would exceed their capacity. Nothing is changed. Simulating a plan requires the operator role.",
-		needs:   source{"plan", r.sources.Forecasts != nil},
 	}, func(ctx context.Context, in *struct{ Body api.Scenario }) (api.Forecast, error) {
 		if err := r.authorizeScenario(ctx, &in.Body); err != nil {
 			return api.Forecast{}, err
@@ -45,7 +44,7 @@ func (r *routes) addForecasts() {
 		}
 		for _, names := range [][]string{in.Body.Disable, in.Body.Enable, in.Body.Down} {
 			for i := range names {
-				names[i] = r.locationID(names[i])
+				names[i] = r.sources.Names.LocationID(names[i])
 			}
 		}
 		return r.sources.Forecasts.Forecast(ctx, in.Body)

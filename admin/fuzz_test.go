@@ -1,47 +1,16 @@
-package admin
+package admin_test
 
 import (
 	"bufio"
 	"bytes"
-	"context"
 	"encoding/json"
 	"net/http"
 	"net/http/httptest"
-	"net/netip"
 	"testing"
 
-	"github.com/prometheus/client_golang/prometheus"
-
+	"meridian/admin"
 	"meridian/admin/api"
 )
-
-// echoNode answers with what it was asked.
-type echoNode struct{}
-
-func (echoNode) Ready() api.Ready { return api.Ready{Ready: true} }
-func (echoNode) Status(context.Context) (api.Status, error) {
-	return api.Status{}, nil
-}
-
-func (echoNode) Resolve(_ context.Context, q api.ResolveRequest) (api.ResolveResult, error) {
-	return api.ResolveResult{Name: q.Name, Type: q.Type, Client: q.Client.String()}, nil
-}
-func (echoNode) Health(context.Context) (api.Health, error) { return api.Health{}, nil }
-func (echoNode) Release(_ context.Context, target string) (api.Released, error) {
-	return api.Released{Target: target, Outcome: "unchanged"}, nil
-}
-
-func (echoNode) Probe(_ context.Context, target string) (api.ProbeReport, error) {
-	return api.ProbeReport{Target: target}, nil
-}
-
-func (echoNode) Geo(_ context.Context, a netip.Addr) (api.GeoResult, error) {
-	return api.GeoResult{Address: a.String()}, nil
-}
-func (echoNode) Profiles(context.Context) ([]api.Profile, error) { return nil, nil }
-func (echoNode) Profile(_ context.Context, name string) (api.Profile, error) {
-	return api.Profile{Name: name}, nil
-}
 
 // FuzzRequest takes a request as it comes from the wire. Whatever it is, no
 // source and no step panics, and the answer is JSON, an event stream or
@@ -59,21 +28,12 @@ func FuzzRequest(f *testing.F) {
 	} {
 		f.Add([]byte(seed))
 	}
-	registry := prometheus.NewRegistry()
-	m, err := newMetrics(registry)
-	if err != nil {
-		f.Fatal(err)
-	}
-	log, err := NewEventLog("r1", 4)
+	log, err := admin.NewEventLog("r1", 4)
 	if err != nil {
 		f.Fatal(err)
 	}
 	log.Append(api.Event{Kind: "one"})
-	closing := make(chan struct{})
-	close(closing) // streams end when they have written what is kept
-	n := echoNode{}
-	o := Options{Gatherer: registry, Sources: Sources{Readiness: n, Status: n, Resolver: n, Health: n, Geo: n, Profiles: n, Events: log}}
-	h, err := newHandler(o.withDefaults(), m, closing, newGate(o.withDefaults(), nil))
+	h, err := admin.NewHandler(sources(&fakeNode{}, log))
 	if err != nil {
 		f.Fatal(err)
 	}
@@ -82,12 +42,13 @@ func FuzzRequest(f *testing.F) {
 		if err != nil {
 			return
 		}
-		for _, c := range []*caller{{remote: "127.0.0.1", source: "127.0.0.1"}, {remote: "192.0.2.1", source: "192.0.2.1", beyond: true}} {
+		for _, remote := range []string{"127.0.0.1", "192.0.2.1"} {
+			beyond := remote != "127.0.0.1"
 			w := httptest.NewRecorder()
-			asked := r.Clone(context.WithValue(r.Context(), callerKey{}, c))
+			asked := admin.WithCaller(r, remote, beyond)
 			h.ServeHTTP(w, asked)
 			checkAnswered(t, w.Result(), w.Body.Bytes())
-			if c.beyond && w.Code < 400 && !monitors(r) && !public(asked) {
+			if beyond && w.Code < 400 && !admin.Monitors(r) && !admin.Public(asked) {
 				t.Errorf("got %d %q, want that nobody unknown is answered", w.Code, w.Body)
 			}
 		}

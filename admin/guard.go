@@ -126,7 +126,7 @@ func refusalOf(ctx context.Context, log *slog.Logger, w http.ResponseWriter, err
 func (g *guard) admit(w http.ResponseWriter, r *http.Request) (passes bool) {
 	if visitOf(r.Context()).principal.Role == "" && !monitors(r) && !public(r) {
 		ways := "send a bearer token or a client certificate, or use the Unix socket"
-		if g.gate.settings().SignIn {
+		if g.gate.identities.Settings().SignIn {
 			ways = "run meridian login, " + ways
 		}
 		return g.deny(w, r, api.Errorf(api.Unauthorized, "authentication is required; %s", ways))

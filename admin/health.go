@@ -27,33 +27,38 @@ type TargetPath struct {
 }
 
 func (r *routes) addHealth() {
-	prober := source{"prober", r.sources.Health != nil}
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/health", id: "listHealth", summary: "List the health of all probed targets", needs: prober,
+		method: http.MethodGet, path: "/v1/health", id: "listHealth", summary: "List the health of all probed targets",
 		limited: filtered,
 		detail:  "Returns each target's health status, the reason for it, the last probe and the timeline of the last change.",
 	}, r.health)
 	add(r, spec{
-		method: http.MethodPost, path: "/v1/health/{target}/probe", id: "probeTarget", summary: "Probe a target now", role: api.Operator, needs: prober,
+		method: http.MethodPost, path: "/v1/health/{target}/probe", id: "probeTarget", summary: "Probe a target now", role: api.Operator,
 		detail: "Probes a target once from this node and returns the request, the TLS details, the response and the timings. The result does not affect the health status.",
 	}, r.probe)
 	add(r, spec{
-		method: http.MethodPost, path: "/v1/health/{target}/release", id: "releaseTarget", summary: "Release a target that is held down", role: api.Operator, needs: prober,
+		method: http.MethodPost, path: "/v1/health/{target}/release", id: "releaseTarget", summary: "Release a target that is held down", role: api.Operator,
 		limited: ownerOf("target/{target}"),
 		detail: "Ends manual failback or hold-down for a target that is down. If its last probes succeeded, it is up immediately. Otherwise it is up as soon as they do. " +
 			"The release applies to this node's prober until the target goes down again. It has no effect on a target that is not down.",
 	}, func(ctx context.Context, in *TargetPath) (api.Released, error) {
+		if r.sources.Health == nil {
+			return api.Released{}, unsupported("prober")
+		}
 		return r.sources.Health.Release(ctx, in.Target)
 	})
 }
 
 func (r *routes) health(ctx context.Context, in *healthInput) (api.Health, error) {
+	if r.sources.Health == nil {
+		return api.Health{}, unsupported("prober")
+	}
 	h, err := r.sources.Health.Health(ctx)
 	if err != nil {
 		return api.Health{}, err
 	}
 	if in.Location != "" {
-		in.Location = r.locationID(in.Location)
+		in.Location = r.sources.Names.LocationID(in.Location)
 	}
 	h.Targets = owned(ctx, r, h.Targets, func(v *api.TargetHealth) string { return "target/" + v.ID })
 	h.Targets, h.Total = listed(h.Targets, in.Limit, in.matches)
@@ -61,6 +66,9 @@ func (r *routes) health(ctx context.Context, in *healthInput) (api.Health, error
 }
 
 func (r *routes) probe(ctx context.Context, in *TargetPath) (api.ProbeReport, error) {
+	if r.sources.Health == nil {
+		return api.ProbeReport{}, unsupported("prober")
+	}
 	select {
 	case r.probes <- struct{}{}:
 		defer func() { <-r.probes }()
@@ -77,7 +85,7 @@ type matrixInput struct {
 
 func (r *routes) addMatrix() {
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/health/matrix", id: "getHealthMatrix", summary: "Get each location's probe results for each target", needs: source{"observers", r.sources.Matrix != nil},
+		method: http.MethodGet, path: "/v1/health/matrix", id: "getHealthMatrix", summary: "Get each location's probe results for each target",
 		limited: filtered,
 		detail:  "The matrix distinguishes a target that is down from a broken network path and from a location that is cut off.",
 	}, r.matrix)

@@ -246,23 +246,6 @@ func TestPanic(t *testing.T) {
 	}
 }
 
-// TestMissingSources: a node without a role says so.
-func TestMissingSources(t *testing.T) {
-	f := start(t, func(o *admin.Options) {
-		o.Sources = admin.Sources{Status: o.Sources.Status, Readiness: o.Sources.Readiness}
-	})
-	for _, path := range []string{"/v1/resolve?name=a", "/v1/health", "/v1/profiles", "/v1/profiles/a", "/v1/locations", "/v1/geo?address=::1", "/v1/zone", "/v1/events"} {
-		resp, body := f.get(t, path)
-		if got := fault(t, resp, body); resp.StatusCode != 501 || got.Code != api.Unsupported {
-			t.Errorf("%s: got %d %+v, want 501 unsupported", path, resp.StatusCode, got)
-		}
-	}
-	resp, body := f.do(t, f.request(t, "POST", "/v1/health/x/probe"))
-	if got := fault(t, resp, body); got.Code != api.Unsupported {
-		t.Errorf("probe: got %+v, want unsupported", got)
-	}
-}
-
 // TestMetricsAreBounded: paths made up by callers make no label values.
 func TestMetricsAreBounded(t *testing.T) {
 	f := start(t, nil)
@@ -288,6 +271,19 @@ func TestListsAreNeverNull(t *testing.T) {
 		_, body := f.get(t, path)
 		if !json.Valid(body) || strings.Contains(string(body), "null") {
 			t.Errorf("%s: got %s, want JSON without null", path, body)
+		}
+	}
+}
+
+// TestMissingSources: a node without a prober or an audit log says so.
+func TestMissingSources(t *testing.T) {
+	f := start(t, func(o *admin.Options) { o.Sources.Health = nil })
+	for path, method := range map[string]string{
+		"/v1/health": "GET", "/v1/health/x/probe": "POST", "/v1/health/x/release": "POST", "/v1/audit": "GET",
+	} {
+		resp, body := f.do(t, f.request(t, method, path))
+		if got := fault(t, resp, body); resp.StatusCode != 501 || got.Code != api.Unsupported {
+			t.Errorf("%s: got %d %+v, want 501 unsupported", path, resp.StatusCode, got)
 		}
 	}
 }

@@ -57,13 +57,12 @@ func (p Principal) Caller() api.Caller {
 }
 
 func (r *routes) addLogin() {
-	needs := source{"identity providers", r.sources.Identities != nil}
 	add(r, spec{
 		method: http.MethodGet, path: "/v1/caller", id: "getCaller", summary: "Describe the caller", limited: allowed,
 	}, func(ctx context.Context, _ *struct{}) (api.Caller, error) { return PrincipalOf(ctx).Caller(), nil })
 	add(r, spec{
 		method: http.MethodPost, path: beginLoginPath, id: beginLogin, summary: "Begin a sign-in",
-		role: open, limited: allowed, needs: needs,
+		role: open, limited: allowed,
 	}, func(ctx context.Context, in *struct{ Body api.LoginRequest }) (api.LoginPrompt, error) {
 		if err := checkLoopbackRedirect(in.Body.RedirectURI); err != nil {
 			return api.LoginPrompt{}, err
@@ -72,7 +71,7 @@ func (r *routes) addLogin() {
 	})
 	add(r, spec{
 		method: http.MethodPost, path: finishLoginPath, id: finishLogin, summary: "Finish a sign-in",
-		role: open, limited: allowed, needs: needs, detail: "Any node can finish a sign-in that another has begun.",
+		role: open, limited: allowed, detail: "Any node can finish a sign-in that another has begun.",
 	}, func(ctx context.Context, in *struct{ Body api.LoginGrant }) (api.Login, error) {
 		if err := checkLoopbackRedirect(in.Body.RedirectURI); err != nil {
 			return api.Login{}, err
@@ -81,7 +80,7 @@ func (r *routes) addLogin() {
 	})
 	add(r, spec{
 		method: http.MethodGet, path: proofPath, id: "proveSession", summary: "Prove that this node knows a session",
-		role: open, limited: allowed, needs: needs, detail: "The command line asks before it sends a session to a new address.",
+		role: open, limited: allowed, detail: "The command line asks before it sends a session to a new address.",
 	}, func(ctx context.Context, in *proofInput) (api.SessionProof, error) {
 		if host := visitOf(ctx).ownHost; host != "" {
 			return r.sources.Identities.Prove(in.Session, host, in.Nonce), nil
@@ -152,16 +151,15 @@ type logoutInput struct {
 
 func (r *routes) addSessions() {
 	identities := r.sources.Identities
-	needs := source{"identity providers", identities != nil}
 	add(r, spec{
 		method: http.MethodGet, path: "/v1/sessions", id: "listSessions", summary: "List the sessions of people",
-		role: api.Admin, needs: needs,
+		role: api.Admin,
 	}, func(context.Context, *struct{}) (api.Sessions, error) {
 		return api.Sessions{Sessions: identities.Sessions()}, nil
 	})
 	order(r, spec{
 		method: http.MethodDelete, path: "/v1/sessions/{name}", id: "endSessions", summary: "End sessions on all nodes",
-		role: api.Admin, needs: needs,
+		role: api.Admin,
 	}, func(in *endSessionsInput) ordered[api.Change] {
 		end := func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
 			return r.endSessions(ctx, in.Name, t)
@@ -170,7 +168,7 @@ func (r *routes) addSessions() {
 	})
 	order(r, spec{
 		method: http.MethodDelete, path: ownSessionPath, id: "endOwnSession", summary: "End the caller's session",
-		role: api.Viewer, limited: allowed, needs: needs,
+		role: api.Viewer, limited: allowed,
 	}, func(in *logoutInput) ordered[api.Change] {
 		return ordered[api.Change]{"session", in.Reason, in.Bypass, r.endOwnSession}
 	})
@@ -184,9 +182,6 @@ func (r *routes) endSessions(ctx context.Context, which string, t api.ChangeOpti
 		person = sessions[i].Name
 	}
 	out, err := r.sources.Identities.EndSessions(ctx, which, t)
-	if r.sources.Tokens == nil {
-		return out, err
-	}
 	tokens, _ := r.sources.Tokens.Tokens(ctx) // the result must say that the sessions have ended
 	if names := tokensCreatedBy(person, tokens); len(names) > 0 {
 		note := "tokens created by " + person + " stay valid until you run meridian token delete: " +

@@ -69,18 +69,17 @@ type resetLatencyInput struct {
 
 func (r *routes) addLatency() {
 	table := r.sources.Latency
-	learned := source{"learned table", table != nil}
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/latency", id: "getLatency", summary: "Summarize learned latency", needs: learned,
+		method: http.MethodGet, path: "/v1/latency", id: "getLatency", summary: "Summarize learned latency",
 		detail: "Reports the measurements by location and country, and the time that routing by them saves or would save.",
 	}, func(ctx context.Context, _ *struct{}) (api.Latency, error) { return table.Latency(ctx) })
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/latency/entries", id: "listLatencyEntries", summary: "List entries of the learned table", needs: learned,
+		method: http.MethodGet, path: "/v1/latency/entries", id: "listLatencyEntries", summary: "List entries of the learned table",
 	}, func(ctx context.Context, in *latencyEntriesInput) (api.LatencyEntries, error) {
 		return table.LatencyEntries(ctx, in.Client, in.Limit)
 	})
 	serve(r, spec{
-		method: http.MethodGet, path: "/v1/latency/export", id: "exportLatency", summary: "Export the learned table as CSV", needs: learned,
+		method: http.MethodGet, path: "/v1/latency/export", id: "exportLatency", summary: "Export the learned table as CSV",
 		detail: "The result can be used as geo.latency. It omits times with too few samples, and is limited to the 20,000 busiest networks and 6 MiB.",
 		responses: map[string]*huma.Response{"200": {
 			Description: "Rows of client, location, ms, samples and updated",
@@ -95,9 +94,8 @@ func (r *routes) addLatency() {
 
 func (r *routes) addLatencyWrites() {
 	writer := r.sources.LatencyEdit
-	learned := source{"learned table", writer != nil}
 	post := spec{
-		method: http.MethodPost, path: "/v1/latency/samples", id: "addLatencySamples", summary: "Add round-trip time samples", role: api.Operator, large: true, needs: learned,
+		method: http.MethodPost, path: "/v1/latency/samples", id: "addLatencySamples", summary: "Add round-trip time samples", role: api.Operator, large: true,
 		detail: "The body is CSV with the columns client, location and ms, and one sample per row: at most 16 MiB and 1,000,000 rows. " +
 			"A client is an address, a network or a geographic code. If any row is invalid, nothing is added.",
 	}
@@ -112,7 +110,7 @@ func (r *routes) addLatencyWrites() {
 		return accepted, err
 	})
 	reset := spec{
-		method: http.MethodPost, path: "/v1/latency/reset", id: "resetLatency", summary: "Delete the learned table", role: api.Operator, needs: learned,
+		method: http.MethodPost, path: "/v1/latency/reset", id: "resetLatency", summary: "Delete the learned table", role: api.Operator,
 		detail: "Deletes all measurements in the cluster. With geo.learn: apply, clients that had moved return to their default locations immediately.",
 	}
 	add(r, reset, func(ctx context.Context, in *resetLatencyInput) (api.Change, error) {

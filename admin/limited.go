@@ -88,14 +88,11 @@ func (r *routes) owns(ctx context.Context, object string) bool {
 	if id, isDrill := strings.CutPrefix(object, "drill/"); isDrill {
 		object = "profile/" + r.profileOfDrill(ctx, id)
 	}
-	return r.sources.Owners != nil && r.sources.Owners.Owns(PrincipalOf(ctx).profiles(), object)
+	return r.sources.Owners.Owns(PrincipalOf(ctx).profiles(), object)
 }
 
 // profileOfDrill returns "" if a drill is unknown or covers a whole location.
 func (r *routes) profileOfDrill(ctx context.Context, id string) string {
-	if r.sources.Reports == nil {
-		return ""
-	}
 	all, _ := r.sources.Reports.Drills(ctx, math.MaxInt)
 	if i := slices.IndexFunc(all.Drills, func(d api.Drill) bool { return d.ID == id }); i >= 0 {
 		return all.Drills[i].Profile

@@ -2,7 +2,6 @@ package admin
 
 import (
 	"cmp"
-	"fmt"
 	"time"
 )
 
@@ -49,18 +48,4 @@ func (l Limits) withDefaults() Limits {
 	l.BadTokens = cmp.Or(l.BadTokens, 10)
 	l.Plans = cmp.Or(l.Plans, 2)
 	return l
-}
-
-func (l Limits) validate() error {
-	for name, value := range map[string]int64{
-		"Header": int64(l.Header), "Body": l.Body, "Connections": int64(l.Connections),
-		"Requests": int64(l.Requests), "Streams": int64(l.Streams), "Probes": int64(l.Probes), "Plan": l.Plan, "Plans": int64(l.Plans),
-		"ReadHeader": int64(l.ReadHeader), "Read": int64(l.Read), "Handle": int64(l.Handle),
-		"Write": int64(l.Write), "StreamWrite": int64(l.StreamWrite), "Idle": int64(l.Idle), "Heartbeat": int64(l.Heartbeat),
-	} {
-		if value < 0 {
-			return fmt.Errorf("admin limit %s %d: must not be negative", name, value)
-		}
-	}
-	return nil
 }

@@ -57,9 +57,6 @@ func TestBeyondLoopback(t *testing.T) {
 func TestOptions(t *testing.T) {
 	for name, change := range map[string]func(*admin.Options){
 		"nothing to listen on": func(*admin.Options) {},
-		"no status":            func(o *admin.Options) { o.Listen, o.Sources.Status = "127.0.0.1:0", nil },
-		"no readiness":         func(o *admin.Options) { o.Listen, o.Sources.Readiness = "127.0.0.1:0", nil },
-		"negative limit":       func(o *admin.Options) { o.Listen, o.Limits.Probes = "127.0.0.1:0", -1 },
 		"no port":              func(o *admin.Options) { o.Listen = "127.0.0.1" },
 		"long socket path":     func(o *admin.Options) { o.Socket = "/" + strings.Repeat("x", 103) },
 		"no directory":         func(o *admin.Options) { o.Socket = filepath.Join(t.TempDir(), "absent", "s") },

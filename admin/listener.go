@@ -13,9 +13,8 @@ type ListenerPath struct {
 }
 
 func (r *routes) addListeners() {
-	needs := source{"listeners", r.sources.Listeners != nil}
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/listeners", id: "listListeners", summary: "List TCP and UDP listeners and their state at each gateway", needs: needs,
+		method: http.MethodGet, path: "/v1/listeners", id: "listListeners", summary: "List TCP and UDP listeners and their state at each gateway",
 	}, func(ctx context.Context, in *PeerTimeout) (api.Listeners, error) {
 		ctx, cancel := in.limit(ctx)
 		defer cancel()
@@ -23,7 +22,7 @@ func (r *routes) addListeners() {
 		return api.Listeners{Listeners: all}, err
 	})
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/listeners/{name}", id: "getListener", summary: "Get a listener and its state at each gateway", needs: needs,
+		method: http.MethodGet, path: "/v1/listeners/{name}", id: "getListener", summary: "Get a listener and its state at each gateway",
 	}, func(ctx context.Context, in *ListenerPath) (api.Listener, error) {
 		return r.sources.Listeners.Listener(ctx, in.Name)
 	})

@@ -190,13 +190,10 @@ func order[I any, P interface {
 		terms := P(in).input()
 		ctx, done := r.patient(ctx, terms.Timeout)
 		defer done()
-		out, err := once(ctx, r.replays, s, in, terms.Key, func() (out O, err error) {
-			if err = s.needs.absent(); err != nil {
-				return out, err
-			}
+		out, err := once(ctx, r.replays, s, in, terms.Key, func() (O, error) {
 			o := read(in)
-			out, err = o.run(ctx, terms)
-			if isNotFound(err) && r.sources.AwaitPlan != nil {
+			out, err := o.run(ctx, terms)
+			if isNotFound(err) {
 				// The caller may have seen the object at a node that applied the newest plan sooner.
 				r.sources.AwaitPlan(ctx)
 				return o.run(ctx, terms)

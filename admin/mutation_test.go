@@ -475,23 +475,6 @@ func TestReportKinds(t *testing.T) {
 	}
 }
 
-// TestAloneHasNoCluster: without sources every path says so.
-func TestAloneHasNoCluster(t *testing.T) {
-	f := start(t, nil)
-	for i, tt := range orderRequests() {
-		if i%40 == 39 { // a server accepts 50 changes a second
-			f = start(t, nil)
-		}
-		if tt.status >= 400 {
-			continue
-		}
-		resp, body := f.send(t, tt.method, tt.path, tt.body)
-		if fault(t, resp, body).Code != api.Unsupported {
-			t.Errorf("%s %s: got %d %s, want unsupported", tt.method, tt.path, resp.StatusCode, body)
-		}
-	}
-}
-
 // TestAuditRecordsOrders: the audit log has what an order was about.
 func TestAuditRecordsOrders(t *testing.T) {
 	c := &fakeCluster{}

@@ -21,16 +21,15 @@ type discardInput struct {
 
 func (r *routes) addNodes() {
 	nodes, cluster := r.sources.Nodes, r.sources.Cluster
-	registry, gossip := source{"cluster", nodes != nil}, source{"cluster", cluster != nil}
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/nodes", id: "listNodes", summary: "List registered nodes", needs: registry,
+		method: http.MethodGet, path: "/v1/nodes", id: "listNodes", summary: "List registered nodes",
 		detail: "A node stays registered while it is unreachable. It is removed when it leaves the cluster permanently or when an operator forgets it.",
 	}, func(ctx context.Context, _ *struct{}) (api.Nodes, error) {
 		all, err := nodes.Nodes(ctx)
 		return api.Nodes{Nodes: all}, err
 	})
 	order(r, spec{
-		method: http.MethodDelete, path: "/v1/nodes/{id}", id: "forgetNode", summary: "Remove a node from the cluster", role: api.Admin, needs: registry,
+		method: http.MethodDelete, path: "/v1/nodes/{id}", id: "forgetNode", summary: "Remove a node from the cluster", role: api.Admin,
 	}, func(in *forgetInput) ordered[api.Change] {
 		return ordered[api.Change]{"node/" + in.ID, in.Reason, in.Bypass, func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
 			return nodes.ForgetNode(ctx, in.ID, t)
@@ -38,7 +37,7 @@ func (r *routes) addNodes() {
 	})
 	order(r, spec{
 		method: http.MethodPost, path: "/v1/nodes/{id}/discard", id: "discardNode", summary: "Discard the records of a compromised node",
-		role: api.Admin, needs: source{"cluster", r.sources.Discard != nil},
+		role:   api.Admin,
 		detail: "Lists the records that were last changed at the node. With confirm, all nodes drop these records and never trust that node again.",
 	}, func(in *discardInput) ordered[api.Discarded] {
 		return ordered[api.Discarded]{"node/" + in.ID, in.Body.Reason, in.Body.Bypass, func(ctx context.Context, t api.ChangeOptions) (api.Discarded, error) {
@@ -48,7 +47,7 @@ func (r *routes) addNodes() {
 		}}
 	})
 	order(r, spec{
-		method: http.MethodPost, path: "/v1/management/promote", id: "promoteNode", summary: "Promote a node to primary", role: api.Admin, needs: registry,
+		method: http.MethodPost, path: "/v1/management/promote", id: "promoteNode", summary: "Promote a node to primary", role: api.Admin,
 		detail: "Starts a new term. The previous primary does not have to be reachable, and steps down when it learns of the new term.",
 	}, func(in *orderOf[api.PromoteOrder]) ordered[api.Change] {
 		b := in.Body
@@ -57,10 +56,10 @@ func (r *routes) addNodes() {
 		}}
 	})
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/cluster", id: "getCluster", summary: "Get this node's view of the cluster and the gossip keys", needs: gossip,
+		method: http.MethodGet, path: "/v1/cluster", id: "getCluster", summary: "Get this node's view of the cluster and the gossip keys",
 	}, func(ctx context.Context, _ *struct{}) (api.Cluster, error) { return cluster.Cluster(ctx) })
 	order(r, spec{
-		method: http.MethodPost, path: "/v1/cluster/keys", id: "changeGossipKeys", summary: "Add, use, remove or rotate gossip keys on all nodes", role: api.Admin, needs: gossip,
+		method: http.MethodPost, path: "/v1/cluster/keys", id: "changeGossipKeys", summary: "Add, use, remove or rotate gossip keys on all nodes", role: api.Admin,
 	}, func(in *orderOf[api.KeyOrder]) ordered[api.Change] {
 		return ordered[api.Change]{"cluster/keys", in.Body.Reason, nil, func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
 			if err := checkKeys(&in.Body); err != nil {

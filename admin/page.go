@@ -61,7 +61,7 @@ type pageView struct {
 	Profiles  string   // set if the caller is limited to profiles
 	Session   bool     // the caller has logged in here
 	CSRF      string   // of the session
-	CanSwitch bool     // the caller may make changes, and this node accepts them
+	CanSwitch bool     // the caller may make changes
 	Modules   []string // scripts to preload
 }
 
@@ -73,12 +73,12 @@ func (p *page) show(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if who.Role == "" || r.URL.Path == loginPath {
-		p.write(w, http.StatusOK, "login.html", loginView{SignIn: p.gate.settings().SignIn})
+		p.write(w, http.StatusOK, "login.html", loginView{SignIn: p.gate.identities.Settings().SignIn})
 		return
 	}
 	v := pageView{
 		Principal: who.Name, Role: who.Role, Profiles: strings.Join(who.profiles(), ", "), Modules: p.files.named(".js"),
-		Session: who.Session != "", CanSwitch: who.Role.Allows(api.Operator) && p.routes.sources.Switches != nil,
+		Session: who.Session != "", CanSwitch: who.Role.Allows(api.Operator),
 	}
 	if one, ok := p.gate.sessions.find(r); ok {
 		v.CSRF, v.Session = one.csrf, true
@@ -97,7 +97,7 @@ func (p *page) refuseLogin(w http.ResponseWriter, r *http.Request, err error) {
 	f := refusalOf(r.Context(), p.log, w, err)
 	visitOf(r.Context()).refused = f.Code
 	problem := redact.Value(p.routes.redactor, f).Detail
-	p.write(w, f.Status, "login.html", loginView{Problem: problem, SignIn: p.gate.settings().SignIn})
+	p.write(w, f.Status, "login.html", loginView{Problem: problem, SignIn: p.gate.identities.Settings().SignIn})
 }
 
 // login begins a session for the token in the form.

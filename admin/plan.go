@@ -39,32 +39,31 @@ type tagged[T any] struct {
 
 func (r *routes) addPlan() {
 	plan, past := r.sources.Plan, r.sources.PlanHistory
-	current, archive := source{"plan", plan != nil}, source{"plans", past != nil}
 	serve(r, spec{
-		method: http.MethodGet, path: "/v1/plan", id: "getPlan", summary: "Get the active plan, the primary and each node's version", needs: current,
+		method: http.MethodGet, path: "/v1/plan", id: "getPlan", summary: "Get the active plan, the primary and each node's version",
 	}, func(ctx context.Context, _ *struct{}) (*tagged[api.PlanState], error) {
 		p, err := plan.Plan(ctx)
 		return &tagged[api.PlanState]{ETag: etag(&p.Version), Body: p}, err
 	})
 	serve(r, spec{
-		method: http.MethodGet, path: "/v1/plan/document", id: "getPlanDocument", summary: "Get the service document and files of a plan", role: api.Operator, needs: archive,
+		method: http.MethodGet, path: "/v1/plan/document", id: "getPlanDocument", summary: "Get the service document and files of a plan", role: api.Operator,
 	}, func(ctx context.Context, in *planVersionInput) (*tagged[api.Bundle], error) {
 		b, err := past.PlanDocument(ctx, in.Version)
 		return &tagged[api.Bundle]{ETag: etag(b.Version), Body: b}, err
 	})
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/plan/history", id: "listPlans", summary: "List all plan versions, newest first", needs: archive,
+		method: http.MethodGet, path: "/v1/plan/history", id: "listPlans", summary: "List all plan versions, newest first",
 	}, func(ctx context.Context, in *limitInput) (api.PlanHistory, error) {
 		all, err := past.PlanHistory(ctx, in.Limit)
 		return api.PlanHistory{Plans: all}, err
 	})
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/plan/diff", id: "diffPlans", summary: "Compare two plans and their DNS answers", role: api.Operator, needs: archive,
+		method: http.MethodGet, path: "/v1/plan/diff", id: "diffPlans", summary: "Compare two plans and their DNS answers", role: api.Operator,
 	}, func(ctx context.Context, in *planDiffInput) (api.PlanDiff, error) {
 		return past.PlanDiff(ctx, in.From, in.To)
 	})
 	add(r, spec{
-		method: http.MethodPost, path: "/v1/plan/check", id: "checkPlan", summary: "Validate a plan on all reachable nodes", role: api.Operator, large: true, needs: current,
+		method: http.MethodPost, path: "/v1/plan/check", id: "checkPlan", summary: "Validate a plan on all reachable nodes", role: api.Operator, large: true,
 		detail: "Returns the plan's errors, the safety checks that would hold it, the overrides that would take precedence over its settings, and the changes to DNS answers. Nothing is applied.",
 	}, func(ctx context.Context, in *struct{ Body api.Bundle }) (api.PlanCheck, error) {
 		return plan.CheckPlan(ctx, in.Body)
@@ -74,9 +73,8 @@ func (r *routes) addPlan() {
 
 func (r *routes) addPlanWrites() {
 	writer := r.sources.PlanEdit
-	plan := source{"plan", writer != nil}
 	order(r, spec{
-		method: http.MethodPut, path: "/v1/plan", id: "putPlan", summary: "Replace the plan", role: api.Admin, dryRunRole: api.Operator, large: true, needs: plan,
+		method: http.MethodPut, path: "/v1/plan", id: "putPlan", summary: "Replace the plan", role: api.Admin, dryRunRole: api.Operator, large: true,
 		detail: "Any node accepts the request and forwards it to the primary. Every reachable node compiles the plan first, and the plan is held if one of them rejects it. Overrides are not affected. A dry run requires only the operator role.",
 	}, func(in *putPlanInput) ordered[api.Change] {
 		return ordered[api.Change]{"plan", in.Body.Reason, in.Body.Bypass, func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
@@ -88,7 +86,7 @@ func (r *routes) addPlanWrites() {
 		}}
 	})
 	order(r, spec{
-		method: http.MethodPost, path: "/v1/plan/rollback", id: "rollBackPlan", summary: "Roll back to an earlier plan", role: api.Admin, needs: plan,
+		method: http.MethodPost, path: "/v1/plan/rollback", id: "rollBackPlan", summary: "Roll back to an earlier plan", role: api.Admin,
 	}, func(in *orderOf[api.RollbackOrder]) ordered[api.Change] {
 		b := in.Body
 		return ordered[api.Change]{"plan", b.Reason, b.Bypass, func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
@@ -96,7 +94,7 @@ func (r *routes) addPlanWrites() {
 		}}
 	})
 	order(r, spec{
-		method: http.MethodPost, path: "/v1/plan/dismiss", id: "dismissPlan", summary: "Stop reporting a superseded plan", role: api.Admin, needs: plan,
+		method: http.MethodPost, path: "/v1/plan/dismiss", id: "dismissPlan", summary: "Stop reporting a superseded plan", role: api.Admin,
 		detail: "Keeps the current plan under a new version and ends the problem plan_superseded on all nodes. The superseded plan stays in the history.",
 	}, func(in *orderOf[api.DismissRequest]) ordered[api.Change] {
 		b := in.Body
@@ -142,9 +140,8 @@ type scaleInput struct {
 
 func (r *routes) addPlanEdits() {
 	writer := r.sources.PlanEdit
-	plan := source{"plan", writer != nil}
 	order(r, spec{
-		method: http.MethodPost, path: "/v1/locations", id: "addLocation", summary: "Add a location to the plan", role: api.Admin, needs: plan,
+		method: http.MethodPost, path: "/v1/locations", id: "addLocation", summary: "Add a location to the plan", role: api.Admin,
 		detail: "The location starts disabled unless disableGateway is false.",
 	}, func(in *orderOf[api.LocationOrder]) ordered[api.Change] {
 		b := in.Body
@@ -163,18 +160,18 @@ func (r *routes) addPlanEdits() {
 		}}
 	})
 	order(r, spec{
-		method: http.MethodDelete, path: "/v1/locations/{id}", id: "removeLocation", summary: "Remove a location from the plan", role: api.Admin, needs: plan,
+		method: http.MethodDelete, path: "/v1/locations/{id}", id: "removeLocation", summary: "Remove a location from the plan", role: api.Admin,
 		detail: "Disables the location, waits until it no longer receives traffic, and then deletes it. Its nodes become unassigned.",
 	}, func(in *removeLocationInput) ordered[api.Change] {
-		id := r.locationID(in.ID)
+		id := r.sources.Names.LocationID(in.ID)
 		return ordered[api.Change]{"location/" + id, in.Reason, in.Bypass, func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
 			return writer.EditPlan(ctx, api.PlanEdit{Remove: id, Now: in.Now}, "", t)
 		}}
 	})
 	order(r, spec{
-		method: http.MethodPut, path: "/v1/locations/{id}/sku", id: "scaleLocation", summary: "Set the expected number of nodes in a location", role: api.Admin, needs: plan,
+		method: http.MethodPut, path: "/v1/locations/{id}/sku", id: "scaleLocation", summary: "Set the expected number of nodes in a location", role: api.Admin,
 	}, func(in *scaleInput) ordered[api.Change] {
-		id := r.locationID(in.ID)
+		id := r.sources.Names.LocationID(in.ID)
 		return ordered[api.Change]{"location/" + id, in.Body.Reason, nil, func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
 			return writer.EditPlan(ctx, api.PlanEdit{Scale: id, To: in.Body.Capacity}, "", t)
 		}}

@@ -28,15 +28,14 @@ type deleteRecordInput struct {
 
 func (r *routes) addRecords() {
 	records := r.sources.Records
-	store := source{"records", records != nil}
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/records", id: "listRecords", summary: "List temporary TXT records", needs: store,
+		method: http.MethodGet, path: "/v1/records", id: "listRecords", summary: "List temporary TXT records",
 	}, func(ctx context.Context, _ *struct{}) (api.TextRecords, error) {
 		all, err := records.Records(ctx)
 		return api.TextRecords{Records: all}, err
 	})
 	order(r, spec{
-		method: http.MethodPut, path: "/v1/records/{name}", id: "setRecord", summary: "Set a temporary TXT record", role: api.RecordWriter, needs: store,
+		method: http.MethodPut, path: "/v1/records/{name}", id: "setRecord", summary: "Set a temporary TXT record", role: api.RecordWriter,
 		detail: "All name servers serve the record alongside those in the plan until it expires. A name can have several records.",
 	}, func(in *setRecordInput) ordered[api.Change] {
 		return ordered[api.Change]{"record/" + in.Name, in.Body.Reason, nil, func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
@@ -44,7 +43,7 @@ func (r *routes) addRecords() {
 		}}
 	})
 	order(r, spec{
-		method: http.MethodDelete, path: "/v1/records/{name}", id: "deleteRecord", summary: "Delete a temporary TXT record", role: api.RecordWriter, needs: store,
+		method: http.MethodDelete, path: "/v1/records/{name}", id: "deleteRecord", summary: "Delete a temporary TXT record", role: api.RecordWriter,
 	}, func(in *deleteRecordInput) ordered[api.Change] {
 		return ordered[api.Change]{"record/" + in.Name, in.Reason, in.Bypass, func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
 			return records.DeleteRecord(ctx, in.Name, in.Text, t)
@@ -57,9 +56,8 @@ func (r *routes) addRecords() {
 // clients support. These clients send the token as the basic authentication password.
 func (r *routes) addChallenges() {
 	records := r.sources.Records
-	store := source{"records", records != nil}
 	order(r, spec{
-		method: http.MethodPost, path: "/v1/httpreq/present", id: "presentChallenge", summary: "Set the record of an ACME challenge", role: api.RecordWriter, needs: store,
+		method: http.MethodPost, path: "/v1/httpreq/present", id: "presentChallenge", summary: "Set the record of an ACME challenge", role: api.RecordWriter,
 		detail: "For clients that speak the protocol of lego's httpreq provider or Caddy's acmeproxy module.",
 	}, func(in *orderOf[api.Challenge]) ordered[api.ChallengeChange] {
 		return ordered[api.ChallengeChange]{"record/" + strings.TrimSuffix(in.Body.FQDN, "."), "", nil, func(ctx context.Context, t api.ChangeOptions) (api.ChallengeChange, error) {
@@ -68,7 +66,7 @@ func (r *routes) addChallenges() {
 		}}
 	})
 	order(r, spec{
-		method: http.MethodPost, path: "/v1/httpreq/cleanup", id: "cleanUpChallenge", summary: "Delete the record of an ACME challenge", role: api.RecordWriter, needs: store,
+		method: http.MethodPost, path: "/v1/httpreq/cleanup", id: "cleanUpChallenge", summary: "Delete the record of an ACME challenge", role: api.RecordWriter,
 	}, func(in *orderOf[api.Challenge]) ordered[api.ChallengeChange] {
 		return ordered[api.ChallengeChange]{"record/" + strings.TrimSuffix(in.Body.FQDN, "."), "", nil, func(ctx context.Context, t api.ChangeOptions) (api.ChallengeChange, error) {
 			change, err := records.DeleteRecord(ctx, in.Body.FQDN, in.Body.Value, t)

@@ -32,7 +32,7 @@ func (r *routes) addResolve() {
 	add(r, spec{
 		method: http.MethodGet, path: "/v1/resolve", id: "resolve", summary: "Resolve a name as a given client",
 		limited: checked,
-		detail:  "Returns the answer that the name server would give now, or with at, those that all name servers gave at an earlier time. The query is not counted in metrics.", needs: source{"DNS server", r.sources.Resolver != nil},
+		detail:  "Returns the answer that the name server would give now, or with at, those that all name servers gave at an earlier time. The query is not counted in metrics.",
 	}, r.resolve)
 }
 
@@ -58,9 +58,6 @@ func (r *routes) resolve(ctx context.Context, in *resolveInput) (api.ResolveResu
 func (r *routes) replay(ctx context.Context, q api.ResolveRequest, at string) (out api.ResolveResult, err error) {
 	if q.At, err = time.Parse(time.RFC3339, at); err != nil {
 		return out, api.Errorf(api.Invalid, "at %q: must be a time such as 2026-12-28T14:05:00Z", at)
-	}
-	if r.sources.Replay == nil {
-		return out, api.Errorf(api.Unsupported, "this node keeps no history")
 	}
 	out, err = r.sources.Replay.Resolve(ctx, q)
 	for i := range out.Groups {
@@ -108,7 +105,7 @@ func parseAddress(field, s string) (netip.Addr, error) {
 func (r *routes) addRequests() {
 	add(r, spec{
 		method: http.MethodPost, path: "/v1/request", id: "explainRequest", summary: "Trace a request without sending it", role: api.Viewer,
-		detail: "Runs the gateway's routing and policies with the active plan. Nothing is sent to a backend or counted in metrics.", needs: source{"gateway", r.sources.Requests != nil},
+		detail: "Runs the gateway's routing and policies with the active plan. Nothing is sent to a backend or counted in metrics.",
 	}, r.request)
 }
 
@@ -123,7 +120,7 @@ func (r *routes) request(ctx context.Context, in *struct{ Body api.RequestQuery 
 	}
 	q.Method = cmp.Or(q.Method, http.MethodGet)
 	if q.Location != "" {
-		q.Location = r.locationID(q.Location)
+		q.Location = r.sources.Names.LocationID(q.Location)
 	}
 	return r.sources.Requests.Request(ctx, q)
 }

@@ -74,7 +74,7 @@ func (r *routes) addResources() {
 	}
 	order(r, spec{
 		method: http.MethodPost, path: "/v1/plan/edit", id: "editPlan", summary: "Change several resources of the plan together",
-		role: api.Admin, dryRunRole: api.Operator, limited: checkedOnPrimary, large: true, oftenSmall: true, needs: source{"plan", r.sources.Resources != nil},
+		role: api.Admin, dryRunRole: api.Operator, limited: checkedOnPrimary, large: true, oftenSmall: true,
 		detail: "The primary applies all changes to the newest plan, or none of them. Concurrent edits wait for each other.",
 	}, func(in *editInput) ordered[api.Change] {
 		target := "plan"
@@ -98,7 +98,7 @@ func (r resourceRoutes) register() {
 	describe := func(method, verb, summary string, limited limitedAccess) spec {
 		s := spec{
 			method: method, path: "/v1/plan/" + k.Path + "/{name}", id: verb + "Plan" + strings.ToUpper(k.Name[:1]) + k.Name[1:],
-			summary: summary + " in the plan", role: api.Operator, limited: limited, needs: source{"plan", r.sources.Resources != nil},
+			summary: summary + " in the plan", role: api.Operator, limited: limited,
 		}
 		if method != http.MethodGet {
 			s.role, s.dryRunRole = api.Admin, api.Operator

@@ -177,7 +177,6 @@ func (p plainAccept) Unwrap() huma.Context { return p.exchange }
 // spec holds the settings of an operation other than its types.
 type spec struct {
 	method, path, id, summary, detail string
-	needs                             source                    // source that the operation requires; zero if every node supports it
 	role                              api.Role                  // minimum role; defaults to viewer for reads and admin for changes
 	large                             bool                      // the body may be a whole plan
 	unkept                            bool                      // do not store results for a repeated Idempotency-Key
@@ -234,12 +233,10 @@ func add[I, O any](r *routes, s spec, handle func(context.Context, *I) (O, error
 // serve registers an operation: handle runs with the deadline for sources, and
 // its error becomes a problem document.
 func serve[I, A any](r *routes, s spec, handle func(context.Context, *I) (*A, error)) {
-	huma.Register(r.huma, r.operation(s), func(ctx context.Context, in *I) (out *A, err error) {
+	huma.Register(r.huma, r.operation(s), func(ctx context.Context, in *I) (*A, error) {
 		ctx, cancel := context.WithTimeout(ctx, r.limits.Handle)
 		defer cancel()
-		if err = s.needs.absent(); err == nil {
-			out, err = handle(ctx, in)
-		}
+		out, err := handle(ctx, in)
 		if err != nil {
 			return nil, faultOf(ctx, r.log, err)
 		}
@@ -247,18 +244,10 @@ func serve[I, A any](r *routes, s spec, handle func(context.Context, *I) (*A, er
 	})
 }
 
-// source describes a dependency of an operation and whether this node has it.
-type source struct {
-	name    string
-	present bool
-}
-
-// absent is the error of an operation whose source this node does not have.
-func (s source) absent() error {
-	if s.name == "" || s.present {
-		return nil
-	}
-	return api.Errorf(api.Unsupported, "this node has no %s, because the required role is not enabled in its node file", s.name)
+// unsupported is the error of an operation that needs a component which this node does not have.
+func unsupported(component string) error {
+	return api.Errorf(api.Unsupported,
+		"this node has no %s, because the required role is not enabled in its node file", component)
 }
 
 // noRoute handles requests that match no pattern. It responds with 405 if another

@@ -39,16 +39,15 @@ type deleteInput struct {
 
 func (r *routes) addSecrets() {
 	secrets := r.sources.Secrets
-	store := source{"secrets", secrets != nil}
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/secrets", id: "listSecrets", summary: "List secrets without their values", role: api.Admin, needs: store,
+		method: http.MethodGet, path: "/v1/secrets", id: "listSecrets", summary: "List secrets without their values", role: api.Admin,
 		limited: filtered,
 	}, func(ctx context.Context, _ *struct{}) (api.Secrets, error) {
 		all, err := secrets.Secrets(ctx)
 		return api.Secrets{Secrets: owned(ctx, r, all, func(v *api.Secret) string { return "secret/" + v.Name })}, err
 	})
 	order(r, spec{
-		method: http.MethodPut, path: "/v1/secrets/{name}", id: "setSecret", summary: "Set a secret", role: api.Admin, needs: store,
+		method: http.MethodPut, path: "/v1/secrets/{name}", id: "setSecret", summary: "Set a secret", role: api.Admin,
 		limited: ownerOf("secret/{name}"),
 	}, func(in *setSecretInput) ordered[api.Change] {
 		return ordered[api.Change]{"secret/" + in.Name, in.Body.Reason, nil, func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
@@ -59,7 +58,7 @@ func (r *routes) addSecrets() {
 		}}
 	})
 	order(r, spec{
-		method: http.MethodPost, path: "/v1/secrets/{name}/rotate", id: "rotateSecret", summary: "Replace a secret with a random value", role: api.Admin, needs: store,
+		method: http.MethodPost, path: "/v1/secrets/{name}/rotate", id: "rotateSecret", summary: "Replace a secret with a random value", role: api.Admin,
 		limited: ownerOf("secret/{name}"),
 		detail:  "The value is returned only in this response.",
 	}, func(in *rotateSecretInput) ordered[api.Change] {
@@ -69,7 +68,7 @@ func (r *routes) addSecrets() {
 	})
 	order(r, spec{
 		method: http.MethodPost, path: "/v1/secrets/{name}/rollback", id: "rollBackSecret", role: api.Admin,
-		summary: "Restore the previous value of a secret", needs: store, limited: ownerOf("secret/{name}"),
+		summary: "Restore the previous value of a secret", limited: ownerOf("secret/{name}"),
 	}, func(in *rotateSecretInput) ordered[api.Change] {
 		rollBack := func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
 			return secrets.RollbackSecret(ctx, in.Name, t)
@@ -77,7 +76,7 @@ func (r *routes) addSecrets() {
 		return ordered[api.Change]{"secret/" + in.Name, orNone(in.Body).Reason, nil, rollBack}
 	})
 	order(r, spec{
-		method: http.MethodDelete, path: "/v1/secrets/{name}", id: "deleteSecret", summary: "Delete a secret", role: api.Admin, needs: store,
+		method: http.MethodDelete, path: "/v1/secrets/{name}", id: "deleteSecret", summary: "Delete a secret", role: api.Admin,
 		limited: ownerOf("secret/{name}"),
 		detail:  "Fails with 409 if the plan refers to the secret.",
 	}, func(in *deleteInput) ordered[api.Change] {
@@ -89,15 +88,14 @@ func (r *routes) addSecrets() {
 
 func (r *routes) addTokens() {
 	tokens := r.sources.Tokens
-	store := source{"tokens", tokens != nil}
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/tokens", id: "listTokens", summary: "List bearer tokens", role: api.Admin, needs: store,
+		method: http.MethodGet, path: "/v1/tokens", id: "listTokens", summary: "List bearer tokens", role: api.Admin,
 	}, func(ctx context.Context, _ *struct{}) (api.Tokens, error) {
 		all, err := tokens.Tokens(ctx)
 		return api.Tokens{Tokens: all}, err
 	})
 	order(r, spec{
-		method: http.MethodPost, path: "/v1/tokens", id: "addToken", summary: "Create a bearer token", role: api.Admin, needs: store, unkept: true,
+		method: http.MethodPost, path: "/v1/tokens", id: "addToken", summary: "Create a bearer token", role: api.Admin, unkept: true,
 		detail: "The token is returned only in this response. A retry with the same Idempotency-Key does not return it again.",
 	}, func(in *orderOf[api.TokenOrder]) ordered[api.NewToken] {
 		return ordered[api.NewToken]{"token/" + in.Body.Name, in.Body.Reason, nil, func(ctx context.Context, t api.ChangeOptions) (api.NewToken, error) {
@@ -105,7 +103,7 @@ func (r *routes) addTokens() {
 		}}
 	})
 	order(r, spec{
-		method: http.MethodDelete, path: "/v1/tokens/{name}", id: "deleteToken", summary: "Delete a bearer token", role: api.Admin, needs: store,
+		method: http.MethodDelete, path: "/v1/tokens/{name}", id: "deleteToken", summary: "Delete a bearer token", role: api.Admin,
 	}, func(in *deleteInput) ordered[api.Change] {
 		return ordered[api.Change]{"token/" + in.Name, in.Reason, in.Bypass, func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
 			return tokens.DeleteToken(ctx, in.Name, t)
@@ -149,8 +147,6 @@ func (r *routes) tokenProfiles(o api.TokenOrder) (names []string, err error) {
 		switch {
 		case api.Role(o.Role) == api.RecordWriter:
 			return nil, api.Errorf(api.Invalid, "profiles cannot be used with the role %s; use names instead", o.Role)
-		case r.sources.Owners == nil:
-			return nil, source{name: "plan"}.absent()
 		case !routing.IsProfileName(name):
 			return nil, api.Errorf(api.Invalid, "profile %.80q: must be the name of a profile, such as shop", name)
 		}

@@ -54,13 +54,10 @@ func (o Options) validate() error {
 	if o.Listen == "" && o.Socket == "" {
 		return errors.New("admin: a listen address or a socket is required")
 	}
-	if o.Sources.Status == nil || o.Sources.Readiness == nil {
-		return errors.New("admin: sources Status and Readiness are required")
-	}
 	if o.RequireAuth && o.Listen != "" && o.Authenticator == nil && o.TLS.ClientCAs == "" {
 		return errors.New("admin: authentication is required, but neither tokens nor client CAs are configured")
 	}
-	return errors.Join(o.TLS.validate(), o.Limits.validate())
+	return o.TLS.validate()
 }
 
 // beyondLoopback returns an error if an option required for a non-loopback address is

@@ -38,9 +38,6 @@ type signedInView struct {
 }
 
 func (p *page) addSignIn(mux *http.ServeMux) {
-	if p.gate.identities == nil {
-		return
-	}
 	mux.Handle("GET "+signInPath, permit(open, beginLogin, http.HandlerFunc(p.beginSignIn)))
 	mux.Handle("GET "+callbackPath, permit(open, finishLogin, http.HandlerFunc(p.finishSignIn)))
 	mux.Handle("GET "+sharePath, permit(open, "offerSession", http.HandlerFunc(p.offerSession)))
@@ -57,7 +54,7 @@ func hasSignedIn(r *http.Request) bool {
 
 // listedOrigin returns the entry of access.signIn.dashboards that a request was sent to, or "".
 func (g *gate) listedOrigin(r *http.Request) string {
-	for _, origin := range g.settings().Dashboards {
+	for _, origin := range g.identities.Settings().Dashboards {
 		if _, host, _ := strings.Cut(origin, "://"); strings.EqualFold(host, r.Host) {
 			return origin
 		}
@@ -70,7 +67,7 @@ func (g *gate) originOf(r *http.Request) (string, error) {
 	switch listed := g.listedOrigin(r); {
 	case listed != "":
 		return listed, nil
-	case len(g.settings().Dashboards) > 0:
+	case len(g.identities.Settings().Dashboards) > 0:
 		return "", api.Errorf(api.Forbidden,
 			"a sign-in cannot redirect to %q, because that site is not in access.signIn.dashboards", shown(r.Host))
 	case r.TLS != nil:
@@ -81,7 +78,7 @@ func (g *gate) originOf(r *http.Request) (string, error) {
 
 // fromDashboard reports whether a page of one of the cluster's dashboards has sent a request.
 func (g *gate) fromDashboard(r *http.Request) bool {
-	return slices.Contains(g.settings().Dashboards, r.Header.Get("Origin"))
+	return slices.Contains(g.identities.Settings().Dashboards, r.Header.Get("Origin"))
 }
 
 // verifierCookie returns the cookie that ties a sign-in to its browser. Each tab has its own.
@@ -130,7 +127,7 @@ func (p *page) finishSignIn(w http.ResponseWriter, r *http.Request) {
 		p.refuseLogin(w, r, err)
 		return
 	}
-	p.signedIn(w, r, login.Clear, origin, p.gate.settings().Dashboards)
+	p.signedIn(w, r, login.Clear, origin, p.gate.identities.Settings().Dashboards)
 }
 
 // signedIn gives the browser a session, and sends it on to the remaining dashboards.
@@ -144,7 +141,7 @@ func (p *page) signedIn(w http.ResponseWriter, r *http.Request, session, home st
 		}
 	}
 	p.gate.sessions.end(r)
-	cookie := p.gate.cookie(r, signedInMarker, p.gate.settings().SessionLifetime)
+	cookie := p.gate.cookie(r, signedInMarker, p.gate.identities.Settings().SessionLifetime)
 	cookie.SameSite = http.SameSiteLaxMode // the dashboard of a lost node links to the others
 	http.SetCookie(w, cookie)
 	// A policy cannot name an IPv6 address, so it allows the schemes.
@@ -167,7 +164,7 @@ func (p *page) offerSession(w http.ResponseWriter, r *http.Request) {
 
 // shareSession does not check the session, which may not have reached this node yet. Each use of it does.
 func (p *page) shareSession(w http.ResponseWriter, r *http.Request) {
-	all, session, home := p.gate.settings().Dashboards, r.PostFormValue("session"), r.PostFormValue("home")
+	all, session, home := p.gate.identities.Settings().Dashboards, r.PostFormValue("session"), r.PostFormValue("home")
 	if !p.gate.fromDashboard(r) || !slices.Contains(all, home) || !api.IsSession(session) {
 		p.refuseLogin(w, r, api.Errorf(api.Forbidden,
 			"a session can be shared with, and redirect to, only the sites in access.signIn.dashboards"))

@@ -19,7 +19,7 @@ func (g *gate) identifyOnSocket(r *http.Request, c *caller) (Principal, error) {
 	if err != nil || bearer == "" {
 		return local, err
 	}
-	identity := g.isIdentity(bearer) && g.settings().Enabled
+	identity := api.IsIdentity(bearer) && g.identities.Settings().Enabled
 	switch p, err := g.principalOf(r.Context(), bearer); {
 	case err == nil && (identity || p.Profiles != ""):
 		return p, nil

@@ -10,15 +10,14 @@ import (
 // Sources provides the data and operations behind the admin API. Package node
 // implements it. Every method must be safe for concurrent use, must return promptly (or
 // when the context ends) and must not return memory that is modified later. An
-// *api.Error sets the response status; any other error becomes Internal. Status and
-// Readiness are required. If another source is nil, its paths respond with
-// api.Unsupported.
+// *api.Error sets the response status; any other error becomes Internal. All sources
+// except Health are required.
 type Sources struct {
 	Readiness Readiness
 	Status    StatusSource
 	Resolver  Resolver
-	Replay    Resolver // for requests with a time
-	Health    HealthSource
+	Replay    Resolver     // for requests with a time
+	Health    HealthSource // nil if this node has no prober
 	Profiles  ProfileSource
 	Locations LocationSource
 	Geo       GeoSource
@@ -27,7 +26,7 @@ type Sources struct {
 	Timeline  TimelineSource
 
 	Location    LocationDetail
-	Names       LocationNames // if nil, IDs are derived from names
+	Names       LocationNames
 	Switches    Switches
 	Active      ActiveLocations
 	Changes     ChangeSource
@@ -50,7 +49,7 @@ type Sources struct {
 	Forecasts   ForecastSource
 
 	Subscriptions SubscriptionSource
-	Owners        Ownership // if nil, limited tokens own nothing
+	Owners        Ownership
 
 	APIs         APISource
 	Audit        ClusterAuditFunc
@@ -69,7 +68,7 @@ type Sources struct {
 	Latency      LatencySource
 	LatencyEdit  LatencyWriter
 
-	// AwaitPlan waits briefly until this node serves the cluster's newest plan. It is optional.
+	// AwaitPlan waits briefly until this node serves the cluster's newest plan.
 	AwaitPlan func(context.Context)
 }
 

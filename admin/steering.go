@@ -36,10 +36,9 @@ type patchProfileSteeringInput struct {
 
 func (r *routes) addSteering() {
 	r.addSteeringStop()
-	needs := source{"automatic steering", r.sources.Steering != nil}
 	add(r, spec{
 		method: http.MethodGet, path: "/v1/steering", id: "getSteering", summary: "Get the measurements and decisions of automatic steering",
-		needs: needs, limited: filtered,
+		limited: filtered,
 	}, func(ctx context.Context, in *steeringInput) (api.Steering, error) {
 		if in.Profile != "" {
 			if err := r.mustOwnProfile(ctx, in.Profile); err != nil {
@@ -53,12 +52,12 @@ func (r *routes) addSteering() {
 	add(r, spec{
 		method: http.MethodPut, path: "/v1/steering/{profile}/reports/{location}", id: reportLoad, summary: "Report the load or errors of a DNS-only location",
 		detail: "Replaces the previous report, and expires after a minute. Any node accepts it. Only denied reports are written to the audit log.",
-		needs:  needs, role: api.Operator, limited: ownerOf("profile/{profile}"),
+		role:   api.Operator, limited: ownerOf("profile/{profile}"),
 	}, func(_ context.Context, in *loadReportInput) (api.AcceptedLoad, error) {
 		if in.Body == (api.LoadReport{}) {
 			return api.AcceptedLoad{}, api.Errorf(api.Invalid, "at least one of load, errors and rps is required")
 		}
-		return r.sources.Steering.ReportLoad(in.Profile, r.locationID(in.Location), in.Body)
+		return r.sources.Steering.ReportLoad(in.Profile, r.sources.Names.LocationID(in.Location), in.Body)
 	})
 }
 
@@ -66,13 +65,13 @@ func (r *routes) addSteeringStop() {
 	const effect = "Any node accepts the request. While steering is stopped, it only observes. " +
 		"Health checks and other overrides still apply. "
 	order(r, spec{
-		method: http.MethodPatch, path: "/v1/steering", id: "patchSteering", role: api.Operator, needs: r.switches(),
+		method: http.MethodPatch, path: "/v1/steering", id: "patchSteering", role: api.Operator,
 		summary: "Stop or resume automatic steering for all profiles",
 		detail:  effect + "Resuming does not affect profiles that were stopped on their own.",
 	}, func(in *orderOf[api.SteeringPatch]) ordered[api.Change] { return r.setSteering("service", in.Body) })
 	order(r, spec{
 		method: http.MethodPatch, path: "/v1/steering/{profile}", id: "patchProfileSteering", role: api.Operator,
-		needs: r.switches(), limited: ownerOf("profile/{profile}"),
+		limited: ownerOf("profile/{profile}"),
 		summary: "Stop or resume automatic steering for one profile",
 		detail:  effect + "A profile that is resumed stays stopped while steering is stopped for all profiles.",
 	}, func(in *patchProfileSteeringInput) ordered[api.Change] {

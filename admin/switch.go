@@ -54,29 +54,28 @@ type thawInput struct {
 }
 
 func (r *routes) addSwitches() {
-	switches := r.switches()
 	order(r, spec{
-		method: http.MethodPatch, path: "/v1/locations/{id}", id: "patchLocation", summary: "Disable or enable a location", role: api.Operator, needs: switches,
+		method: http.MethodPatch, path: "/v1/locations/{id}", id: "patchLocation", summary: "Disable or enable a location", role: api.Operator,
 		detail: "Any node accepts the request. Setting disableGateway to false removes the override, or adds an enabling override if the plan disables the location. Setting it to null always removes the override.",
 	}, func(in *patchLocationInput) ordered[api.Change] {
-		return r.setLocation("", r.locationID(in.ID), in.Body)
+		return r.setLocation("", r.sources.Names.LocationID(in.ID), in.Body)
 	})
 	order(r, spec{
-		method: http.MethodPatch, path: "/v1/profiles/{name}/locations/{id}", id: "patchProfileLocation", summary: "Disable or enable a location for one profile", role: api.Operator, needs: switches,
+		method: http.MethodPatch, path: "/v1/profiles/{name}/locations/{id}", id: "patchProfileLocation", summary: "Disable or enable a location for one profile", role: api.Operator,
 		limited: ownerOf("profile/{name}"),
 		detail:  "Moves the profile's DNS answers and late requests. The overrides of the whole location and of single endpoints still apply.",
 	}, func(in *patchProfileLocationInput) ordered[api.Change] {
-		return r.setLocation(in.Name, r.locationID(in.ID), in.Body)
+		return r.setLocation(in.Name, r.sources.Names.LocationID(in.ID), in.Body)
 	})
 	order(r, spec{
-		method: http.MethodPatch, path: "/v1/profiles/{name}", id: "patchProfile", summary: "Disable or enable a profile", role: api.Operator, needs: switches,
+		method: http.MethodPatch, path: "/v1/profiles/{name}", id: "patchProfile", summary: "Disable or enable a profile", role: api.Operator,
 		limited: ownerOf("profile/{name}"),
 	}, func(in *patchProfileInput) ordered[api.Change] {
 		b := in.Body
 		return r.set(setting{object: "profile/" + in.Name, property: "profileStatus", value: b.Status, lease: b.For}, b.Reason, b.Bypass)
 	})
 	order(r, spec{
-		method: http.MethodPatch, path: "/v1/profiles/{name}/endpoints/{endpoint}", id: "patchEndpoint", summary: "Disable or enable an endpoint", role: api.Operator, needs: switches,
+		method: http.MethodPatch, path: "/v1/profiles/{name}/endpoints/{endpoint}", id: "patchEndpoint", summary: "Disable or enable an endpoint", role: api.Operator,
 		limited: ownerOf("profile/{name}"),
 	}, func(in *patchEndpointInput) ordered[api.Change] {
 		b := in.Body
@@ -86,7 +85,7 @@ func (r *routes) addSwitches() {
 		}, b.Reason, b.Bypass)
 	})
 	order(r, spec{
-		method: http.MethodPatch, path: "/v1/targets/{target}", id: "patchTarget", summary: "Force the health status of a target", role: api.Operator, needs: switches,
+		method: http.MethodPatch, path: "/v1/targets/{target}", id: "patchTarget", summary: "Force the health status of a target", role: api.Operator,
 		limited: ownerOf("target/{target}"),
 		detail:  "Every node uses the forced status instead of the probe results, until the override is removed or expires.",
 	}, func(in *patchTargetInput) ordered[api.Change] {
@@ -118,24 +117,21 @@ func (r *routes) setLocation(profile, id string, b api.LocationPatch) ordered[ap
 }
 
 func (r *routes) addFreeze() {
-	switches := r.switches()
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/freeze", id: "getFreeze", summary: "Show whether automatic failover is paused", needs: switches,
+		method: http.MethodGet, path: "/v1/freeze", id: "getFreeze", summary: "Show whether automatic failover is paused",
 		limited: allowed,
 	}, func(ctx context.Context, _ *struct{}) (api.Freeze, error) { return r.sources.Switches.ReadFreeze(ctx) })
 	order(r, spec{
-		method: http.MethodPost, path: "/v1/freeze", id: "freeze", summary: "Pause automatic failover", role: api.Operator, needs: switches,
+		method: http.MethodPost, path: "/v1/freeze", id: "freeze", summary: "Pause automatic failover", role: api.Operator,
 	}, func(in *orderOf[api.FreezeOrder]) ordered[api.Change] {
 		return r.set(setting{object: "service", property: "frozen", value: new("true"), lease: in.Body.For, longest: longestFreeze}, in.Body.Reason, nil)
 	})
 	order(r, spec{
-		method: http.MethodDelete, path: "/v1/freeze", id: "thaw", summary: "Resume automatic failover", role: api.Operator, needs: switches,
+		method: http.MethodDelete, path: "/v1/freeze", id: "thaw", summary: "Resume automatic failover", role: api.Operator,
 	}, func(in *thawInput) ordered[api.Change] {
 		return r.set(setting{object: "service", property: "frozen"}, in.Reason, in.Bypass)
 	})
 }
-
-func (r *routes) switches() source { return source{"override store", r.sources.Switches != nil} }
 
 // setting is a request to override one property of an object.
 type setting struct {

@@ -24,7 +24,7 @@ type incidentReportInput struct {
 
 // trafficQuery authorizes a request, and converts its parameters.
 func (r *routes) trafficQuery(ctx context.Context, in TrafficParams) (api.TrafficQuery, error) {
-	if in.Profile != "" && r.sources.Owners != nil {
+	if in.Profile != "" {
 		in.Profile = r.sources.Owners.ProfileName(in.Profile)
 	}
 	return api.TrafficQuery{Since: in.Since, Until: in.Until, Profile: in.Profile}, r.mustOwnProfile(ctx, in.Profile)
@@ -37,8 +37,6 @@ func (r *routes) traffic(ctx context.Context, in *TrafficParams) (api.Traffic, e
 		return api.Traffic{}, err
 	case *in == TrafficParams{}:
 		return r.sources.Traffic.Traffic(ctx)
-	case r.sources.Incidents == nil:
-		return api.Traffic{}, api.Errorf(api.Unsupported, "this node has no history")
 	}
 	return r.sources.Incidents.PastTraffic(ctx, q)
 }
@@ -49,7 +47,7 @@ func (r *routes) incidentReport(ctx context.Context, in *incidentReportInput) (*
 		return nil, err
 	}
 	if in.Location != "" {
-		q.Location = cmp.Or(r.locationID(in.Location), in.Location)
+		q.Location = cmp.Or(r.sources.Names.LocationID(in.Location), in.Location)
 	}
 	q.Visible = func(e *api.Event) bool { return !isLimited(ctx) || r.ownsEvent(ctx, e) }
 	report, err := r.sources.Incidents.IncidentReport(ctx, q, in.Format)
@@ -59,17 +57,16 @@ func (r *routes) incidentReport(ctx context.Context, in *incidentReportInput) (*
 func (r *routes) addTraffic() {
 	add(r, spec{
 		method: http.MethodGet, path: "/v1/traffic", id: "getTraffic", summary: "Get DNS answers, requests, errors and latency by location",
-		detail: "Without parameters, returns the last hour, based on the reports that this node has received from all nodes. With any parameter, reads the stored history.",
-		needs:  source{"traffic", r.sources.Traffic != nil}, limited: checked,
+		detail:  "Without parameters, returns the last hour, based on the reports that this node has received from all nodes. With any parameter, reads the stored history.",
+		limited: checked,
 	}, r.traffic)
 	serve(r, spec{
 		method: http.MethodGet, path: "/v1/report", id: "getIncidentReport", summary: "Get a report of the incidents in a period",
-		needs: source{"history", r.sources.Incidents != nil}, limited: checked, responses: reportResponses(),
+		limited: checked, responses: reportResponses(),
 	}, r.incidentReport)
 	add(r, spec{
 		method: http.MethodGet, path: "/v1/places", id: "listPlaces", summary: "List client places and the locations that they are sent to",
 		limited: checked,
-		needs:   source{"DNS server", r.sources.Places != nil},
 	}, func(ctx context.Context, in *struct {
 		Profile string `query:"profile" maxLength:"255" doc:"Profile whose routing to show" example:"contoso"`
 	},

@@ -9,7 +9,6 @@ import (
 
 	"meridian/admin/api"
 	"meridian/healthprobe"
-	"meridian/routing"
 )
 
 // readyAnswer is the readiness response with its HTTP status.
@@ -62,13 +61,12 @@ type profileInput struct {
 }
 
 func (r *routes) addProfiles() {
-	plan := source{"plan", r.sources.Profiles != nil}
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/profiles", id: "listProfiles", summary: "List profiles", needs: plan,
+		method: http.MethodGet, path: "/v1/profiles", id: "listProfiles", summary: "List profiles",
 		limited: filtered,
 	}, r.profiles)
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/profiles/{name}", id: "getProfile", summary: "Get a profile", needs: plan,
+		method: http.MethodGet, path: "/v1/profiles/{name}", id: "getProfile", summary: "Get a profile",
 		limited: ownerOf("profile/{name}"),
 	}, func(ctx context.Context, in *profileInput) (api.Profile, error) {
 		p, err := r.sources.Profiles.Profile(ctx, in.Name)
@@ -125,25 +123,17 @@ type LocationPath struct {
 
 func (r *routes) addLocations() {
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/locations", id: "listLocations", summary: "List locations", needs: source{"plan", r.sources.Locations != nil},
+		method: http.MethodGet, path: "/v1/locations", id: "listLocations", summary: "List locations",
 		limited: filtered,
 	}, func(ctx context.Context, _ *struct{}) (api.Locations, error) {
 		all, err := r.sources.Locations.Locations(ctx)
 		return api.Locations{Locations: r.ownLocations(ctx, all)}, err
 	})
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/locations/{id}", id: "getLocation", summary: "Get a location and its incoming traffic", needs: source{"plan", r.sources.Location != nil},
+		method: http.MethodGet, path: "/v1/locations/{id}", id: "getLocation", summary: "Get a location and its incoming traffic",
 	}, func(ctx context.Context, in *LocationPath) (api.Location, error) {
-		return r.sources.Location.Location(ctx, r.locationID(in.ID))
+		return r.sources.Location.Location(ctx, r.sources.Names.LocationID(in.ID))
 	})
-}
-
-// locationID returns the id of the location that a caller has named.
-func (r *routes) locationID(text string) string {
-	if r.sources.Names == nil {
-		return string(routing.ParseLocationName(text))
-	}
-	return r.sources.Names.LocationID(text)
 }
 
 type geoInput struct {
@@ -152,7 +142,7 @@ type geoInput struct {
 
 func (r *routes) addGeo() {
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/geo", id: "lookUpAddress", summary: "Locate a client address", needs: source{"client table", r.sources.Geo != nil},
+		method: http.MethodGet, path: "/v1/geo", id: "lookUpAddress", summary: "Locate a client address",
 		limited: allowed,
 	}, func(ctx context.Context, in *geoInput) (api.GeoResult, error) {
 		a, err := parseAddress("address", in.Address)
@@ -164,12 +154,11 @@ func (r *routes) addGeo() {
 }
 
 func (r *routes) addZone() {
-	zone := source{"zone", r.sources.Zone != nil}
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/zone", id: "getZone", summary: "Get the delegation records and the result of the last check", needs: zone,
+		method: http.MethodGet, path: "/v1/zone", id: "getZone", summary: "Get the delegation records and the result of the last check",
 	}, func(ctx context.Context, _ *struct{}) (api.Zone, error) { return r.sources.Zone.Zone(ctx) })
 	add(r, spec{
-		method: http.MethodPost, path: "/v1/zone/check", id: "checkZone", summary: "Check the delegation now", role: api.Operator, needs: zone,
+		method: http.MethodPost, path: "/v1/zone/check", id: "checkZone", summary: "Check the delegation now", role: api.Operator,
 		detail: "Queries the parent zone's name servers and every configured name server over UDP and TCP, and compares their answers.",
 	}, func(ctx context.Context, _ *struct{}) (api.ZoneCheck, error) { return r.sources.Zone.CheckZone(ctx) })
 }
