@@ -27,7 +27,6 @@ func (x *exchange) count() {
 		x.countForProfile(&r)
 	}
 	x.endMeasurement(now, r.Aborted, r.Failed)
-	x.latePeriod.CountOutcome(x.outcome)
 	if x.outcome.IsTraffic() {
 		g.access.Add(now, r.Status >= http.StatusInternalServerError, func(w *accesslog.Line) { x.logFields(w, r.Took) })
 	}
@@ -107,11 +106,7 @@ func (x *exchange) summary(now time.Time) stats.Request {
 // ArrivedLate counts a layer 4 connection that arrives at a disabled location or node
 // as a late request.
 func (g *Gateway) ArrivedLate(r Route, client netip.Addr) {
-	outcome := stats.OutcomeRelayed
-	if r.Action == disposition.Refuse {
-		outcome = stats.OutcomeRefused
-	}
-	g.stats.Late.Arrived(r.OffSince, client, time.Now()).CountOutcome(outcome)
+	g.stats.Late.Arrived(r.OffSince, client, time.Now())
 }
 
 // Counts returns a snapshot of the gateway's counters.

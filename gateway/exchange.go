@@ -48,7 +48,6 @@ type exchange struct {
 	certError   error  // why the client's certificate was refused
 	route       Route
 	gate        Gate // nil if the request is not steered
-	latePeriod  *stats.LatePeriod
 	service     *fairshare.Service
 
 	// Set while the request is forwarded.

@@ -110,7 +110,7 @@ func (x *exchange) dispatch() bool {
 	x.findGate()
 	x.findActivity()
 	if !x.arrival.Relayed && x.route.Reason.Late() {
-		x.latePeriod = x.g.stats.Late.Arrived(x.route.OffSince, x.arrival.Client.Addr(), x.start)
+		x.g.stats.Late.Arrived(x.route.OffSince, x.arrival.Client.Addr(), x.start)
 	}
 	switch action := x.route.Action; {
 	case x.arrival.Relayed:

@@ -71,8 +71,8 @@ func TestRefusals(t *testing.T) {
 		eventually(t, "it is counted", func() bool { return g.Counts().Refused[string(reason)] == 1 })
 	}
 	late := g.Counts().Late
-	if late.Requests != 1 || late.Refused != 1 || g.Counts().LateTotal != 2 {
-		t.Errorf("got %d late of %d, %d refused; want 1 of the newest time off, of 2", late.Requests, g.Counts().LateTotal, late.Refused)
+	if late.Requests != 1 || g.Counts().LateTotal != 2 {
+		t.Errorf("got %d late of %d; want 1 of the newest time off, of 2", late.Requests, g.Counts().LateTotal)
 	}
 	if len(late.Networks) != 1 || late.Networks[0].Prefix != netip.MustParsePrefix("127.0.0.0/24") {
 		t.Errorf("got networks %v", late.Networks)

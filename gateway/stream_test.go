@@ -179,8 +179,8 @@ func TestConnectionsInAccessLog(t *testing.T) {
 	})
 	g.ArrivedLate(Route{Decision: lateRoute("").Decision, OffSince: time.Now().Add(-time.Minute)}, client.Addr())
 	g.ArrivedLate(Route{Decision: routeFor(noMatch).Decision}, client.Addr())
-	if late := g.Counts().Late; late.Requests != 2 || late.Relayed != 1 || late.Refused != 1 || late.Last.IsZero() {
-		t.Errorf("got late clients %+v; want one relayed, one refused", late)
+	if late := g.Counts().Late; late.Requests != 2 || late.Last.IsZero() {
+		t.Errorf("got late clients %+v; want 2", late)
 	}
 	if err := g.Shutdown(t.Context()); err != nil {
 		t.Fatal(err)

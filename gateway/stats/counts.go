@@ -84,8 +84,6 @@ type ClientCounts struct {
 type Late struct {
 	Since    time.Time // when the location was disabled; zero if it never was
 	Requests uint64
-	Relayed  uint64
-	Refused  uint64
 	Last     time.Time // time of the latest late request; zero if there was none
 	Ages     Histogram // arrival times, measured from Since
 	Seconds  Histogram // the same as Ages, in one-second buckets

@@ -13,11 +13,10 @@ import (
 const (
 	subBuckets = 8
 	topBit     = 38
-	buckets    = subBuckets * (topBit - 2)
 )
 
 // Buckets is the number of buckets of a Histogram.
-const Buckets = buckets
+const Buckets = subBuckets * (topBit - 2)
 
 // Histogram counts durations in fixed buckets, so that the histograms of
 // several nodes can be added. Trailing empty buckets are omitted.
@@ -38,7 +37,7 @@ func BucketOf(d time.Duration) int {
 	}
 	bit := bits.Len64(us) - 1 // at least 3
 	if bit >= topBit {
-		return buckets - 1
+		return Buckets - 1
 	}
 	return subBuckets*(bit-2) + int(us>>(bit-3)&(subBuckets-1))
 }
@@ -112,7 +111,7 @@ func (h Histogram) Quantile(q float64) time.Duration {
 // atomicHistogram is a Histogram that is safe for concurrent updates. The zero value is
 // ready to use.
 type atomicHistogram struct {
-	counts [buckets]atomic.Uint64
+	counts [Buckets]atomic.Uint64
 	micros atomic.Uint64 // sum of all durations in microseconds
 }
 

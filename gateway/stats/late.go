@@ -21,12 +21,12 @@ type LateTracker struct {
 // LatePeriod holds the counters from the time that the location or node was disabled
 // until the next time.
 type LatePeriod struct {
-	since                      time.Time
-	requests, relayed, refused atomic.Uint64
-	last                       atomic.Int64 // time of the latest request, in nanoseconds after since; 0 if there was none
-	ages                       atomicHistogram
-	seconds                    [EvenBuckets]atomic.Uint64 // the same as ages, in one-second buckets
-	networks                   topNetworks
+	since    time.Time
+	requests atomic.Uint64
+	last     atomic.Int64 // time of the latest request, in nanoseconds after since; 0 if there was none
+	ages     atomicHistogram
+	seconds  [EvenBuckets]atomic.Uint64 // the same as ages, in one-second buckets
+	networks topNetworks
 }
 
 // Begin returns the current period, after starting a new one if since is later than its
@@ -45,9 +45,8 @@ func (l *LateTracker) Begin(since time.Time) *LatePeriod {
 	return p
 }
 
-// Arrived counts a late request and returns its period. If since is zero, it uses the
-// current period.
-func (l *LateTracker) Arrived(since time.Time, client netip.Addr, at time.Time) *LatePeriod {
+// Arrived counts a late request. If since is zero, it uses the current period.
+func (l *LateTracker) Arrived(since time.Time, client netip.Addr, at time.Time) {
 	l.total.Add(1)
 	p := l.current.Load()
 	if !since.IsZero() || p == nil {
@@ -55,7 +54,6 @@ func (l *LateTracker) Arrived(since time.Time, client netip.Addr, at time.Time) 
 	}
 	p.observe(max(0, at.Sub(cmp.Or(since, p.since))), client, at)
 	storeMax(&p.last, int64(max(1, at.Sub(p.since))))
-	return p
 }
 
 // observe counts a request that arrived the given time after the location was disabled.
@@ -73,26 +71,14 @@ func storeMax(v *atomic.Int64, n int64) {
 	}
 }
 
-// CountOutcome counts the outcome of a late request. It does nothing if p is nil, which
-// means that the request was not late.
-func (p *LatePeriod) CountOutcome(o Outcome) {
-	switch {
-	case p == nil:
-	case o == OutcomeRelayed:
-		p.relayed.Add(1)
-	case o == OutcomeRefused:
-		p.refused.Add(1)
-	}
-}
-
 func (l *LateTracker) snapshot() Late {
 	p := l.current.Load()
 	if p == nil {
 		return Late{}
 	}
 	out := Late{
-		Since: p.since, Requests: p.requests.Load(), Relayed: p.relayed.Load(), Refused: p.refused.Load(),
-		Ages: p.ages.snapshot(), Seconds: Histogram{Buckets: loadCounts(p.seconds[:]), Even: true}, Networks: p.networks.snapshot(),
+		Since: p.since, Requests: p.requests.Load(), Ages: p.ages.snapshot(),
+		Seconds: Histogram{Buckets: loadCounts(p.seconds[:]), Even: true}, Networks: p.networks.snapshot(),
 	}
 	if last := p.last.Load(); last > 0 {
 		out.Last = p.since.Add(time.Duration(last))
@@ -106,10 +92,7 @@ func clientNetwork(client netip.Addr) netip.Prefix {
 	if client.Is4() {
 		n = 24
 	}
-	p, err := client.Prefix(n)
-	if err != nil {
-		return netip.Prefix{}
-	}
+	p, _ := client.Prefix(n) // the length is valid for the family
 	return p
 }
 

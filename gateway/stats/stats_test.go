@@ -13,7 +13,7 @@ import (
 
 // TestHistogram compares quantiles with those of the sorted durations.
 func TestHistogram(t *testing.T) {
-	for i := range buckets {
+	for i := range Buckets {
 		if got := BucketOf(BucketStart(i)); got != i {
 			t.Errorf("bucket %d starts at %s, which is in bucket %d", i, BucketStart(i), got)
 		}
@@ -21,7 +21,7 @@ func TestHistogram(t *testing.T) {
 			t.Errorf("bucket %d ends before %s, which is in bucket %d", i, BucketStart(i+1), got)
 		}
 	}
-	if got := BucketOf(1000 * time.Hour); got != buckets-1 {
+	if got := BucketOf(1000 * time.Hour); got != Buckets-1 {
 		t.Errorf("got bucket %d for 1000 h, want the last", got)
 	}
 	rapid.Check(t, func(t *rapid.T) {
@@ -80,11 +80,11 @@ func TestLateTracker(t *testing.T) {
 	client := netip.MustParseAddr("192.0.2.1")
 	l.Begin(start)
 	for i := range 100 {
-		l.Arrived(start, client, start.Add(time.Duration(i)*time.Second)).CountOutcome(OutcomeRelayed)
+		l.Arrived(start, client, start.Add(time.Duration(i)*time.Second))
 	}
 	s := l.snapshot()
-	if s.Requests != 100 || s.Relayed != 100 || !s.Last.Equal(start.Add(99*time.Second)) {
-		t.Errorf("got %d, %d relayed, last %s", s.Requests, s.Relayed, s.Last)
+	if s.Requests != 100 || !s.Last.Equal(start.Add(99*time.Second)) {
+		t.Errorf("got %d, last %s", s.Requests, s.Last)
 	}
 	if q := s.Ages.Quantile(0.5); q < 44*time.Second || q > 57*time.Second {
 		t.Errorf("got t50 %s, want about 50 s", q)
@@ -95,11 +95,11 @@ func TestLateTracker(t *testing.T) {
 		}
 	}
 	again := start.Add(time.Hour)
-	l.Arrived(again, client, again.Add(time.Second)).CountOutcome(OutcomeRefused)
+	l.Arrived(again, client, again.Add(time.Second))
 	l.Arrived(start, client, again.Add(2*time.Second))
 	l.Arrived(time.Time{}, client, again.Add(3*time.Second))
 	s = l.snapshot()
-	if !s.Since.Equal(again) || s.Requests != 3 || s.Refused != 1 || s.Relayed != 0 || l.total.Load() != 103 {
+	if !s.Since.Equal(again) || s.Requests != 3 || l.total.Load() != 103 {
 		t.Errorf("got %+v of %d", s, l.total.Load())
 	}
 }
