@@ -50,10 +50,29 @@ func start(t testing.TB, backends map[string]string, set func(*l4.Options), list
 		cancel()
 		_ = w.Shutdown(ctx) // what is left is cut off
 	})
-	if problems := w.Apply(anyPort(listeners)); len(problems) > 0 {
+	if problems := w.apply(anyPort(listeners)); len(problems) > 0 {
 		t.Fatal(problems)
 	}
 	return w
+}
+
+// problem is a listener address that is not bound.
+type problem struct {
+	Listener string
+	Err      error
+}
+
+// apply applies listeners and returns the problems that Status reports.
+func (w *world) apply(listeners []l4.Listener) (out []problem) {
+	w.Apply(listeners)
+	for _, l := range w.Status() {
+		for _, a := range l.Addresses {
+			if a.Err != nil {
+				out = append(out, problem{l.Name, a.Err})
+			}
+		}
+	}
+	return out
 }
 
 // build returns backends by their names.

@@ -144,7 +144,7 @@ func TestTaken(t *testing.T) {
 	}
 	taken := netip.MustParseAddrPort(other.Addr().String())
 	w := start(t, map[string]string{"echo": echo(t)}, nil)
-	problems := w.Apply(anyPort([]l4.Listener{
+	problems := w.apply(anyPort([]l4.Listener{
 		{Name: "taken", Target: "echo", Addresses: []netip.AddrPort{taken}},
 		{Name: "twice", Target: "echo", Addresses: []netip.AddrPort{taken}},
 		{Name: "free", Target: "echo"},

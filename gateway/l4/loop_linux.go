@@ -27,7 +27,6 @@ type tcpLoop struct {
 const (
 	loopBufferSize = 64 << 10
 	spliceSize     = 128 << 10 // bytes per splice call
-	loopEvents     = 128       // events per round
 	readsPerRound  = 16        // reads per side and round, for fairness
 )
 
@@ -168,7 +167,7 @@ func (l *tcpLoop) run() {
 	if err != nil {
 		return
 	}
-	events := make([]unix.EpollEvent, loopEvents)
+	events := make([]unix.EpollEvent, pollEvents)
 	_ = raw.Read(func(uintptr) (done bool) {
 		for l.runOnce(events) {
 		}

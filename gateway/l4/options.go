@@ -124,13 +124,6 @@ type State struct {
 	Since time.Time // if Off, when it was disabled, which also identifies the period
 }
 
-// Problem describes a listener address that could not be bound. The proxy keeps
-// retrying until it succeeds.
-type Problem struct {
-	Listener string
-	Err      error
-}
-
 // Outcome is how a connection was handled.
 type Outcome string
 

@@ -187,14 +187,13 @@ type bufferedConn struct {
 
 // Read implements net.Conn.
 func (p *bufferedConn) Read(b []byte) (int, error) {
-	if p.buffered == nil {
-		return p.Conn.Read(b)
+	if p.buffered != nil {
+		if p.buffered.Buffered() > 0 {
+			return p.buffered.Read(b)
+		}
+		p.pool.put(p.buffered)
+		p.buffered = nil
 	}
-	if p.buffered.Buffered() > 0 {
-		return p.buffered.Read(b)
-	}
-	p.pool.put(p.buffered)
-	p.buffered = nil
 	return p.Conn.Read(b)
 }
 

@@ -66,13 +66,13 @@ func New(o Options) (*Proxy, error) {
 }
 
 // Apply makes listeners the active set. It binds new addresses and closes removed ones,
-// and does not affect open connections. It returns the addresses that could not be
-// bound, which Status also reports until a retry succeeds.
-func (p *Proxy) Apply(listeners []Listener) []Problem {
+// and does not affect open connections. Status reports the addresses that could not be
+// bound until a retry succeeds.
+func (p *Proxy) Apply(listeners []Listener) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.closed {
-		return nil
+		return
 	}
 	old := p.frontends
 	p.frontends, p.ordered = map[bindKey]*frontend{}, nil
@@ -98,13 +98,6 @@ func (p *Proxy) Apply(listeners []Listener) []Problem {
 		f.close()
 	}
 	p.bind()
-	var out []Problem
-	for _, f := range p.ordered {
-		if f.err != nil {
-			out = append(out, Problem{Listener: f.listener.Load().Name, Err: f.err})
-		}
-	}
-	return out
 }
 
 // flowTableFor returns the flow table of the named listener, creating it if necessary.
@@ -140,17 +133,15 @@ func (p *Proxy) drained(l *listener) bool {
 
 // maintain periodically sweeps all flows and retries the addresses that are not bound.
 func (p *Proxy) maintain() {
-	sweep, retry := time.NewTicker(p.opts.Limits.Sweep), time.NewTicker(p.opts.Limits.Retry)
-	defer sweep.Stop()
-	defer retry.Stop()
+	sweep, retry := time.Tick(p.opts.Limits.Sweep), time.Tick(p.opts.Limits.Retry)
 	for {
 		select {
-		case now := <-sweep.C:
+		case now := <-sweep:
 			tables, state := p.current()
 			for _, a := range tables {
 				a.sweep(now, state, p.opts.Limits.Peer/5)
 			}
-		case <-retry.C:
+		case <-retry:
 			p.mu.Lock()
 			p.bind()
 			p.mu.Unlock()

@@ -29,7 +29,7 @@ func openUDP(t *testing.T, backends backend.Config, set func(*l4.Options), liste
 	for i := range listeners {
 		listeners[i].Protocol = l4.UDP
 	}
-	if problems := w.Apply(anyPort(listeners)); len(problems) > 0 {
+	if problems := w.apply(anyPort(listeners)); len(problems) > 0 {
 		t.Fatal(problems)
 	}
 	return w
@@ -325,7 +325,7 @@ func TestSessionPlans(t *testing.T) {
 	_, _ = late.Write([]byte("nobody serves this"))
 	want(old, "hi")
 	for range 3 {
-		if problems := w.Apply(plan("new")); len(problems) > 0 {
+		if problems := w.apply(plan("new")); len(problems) > 0 {
 			t.Fatal(problems)
 		}
 	}
