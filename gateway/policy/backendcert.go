@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strings"
 	"sync"
 
 	"meridian/gateway/mtls"
@@ -36,7 +35,7 @@ func compileBackendCertificate(c *compiler, e *element, t terms) runner {
 	}
 	source := given[0]
 	if source == t["body"] {
-		if literal := source.constant(); literal != "" && !slices.ContainsFunc(source.src.secrets, func(s string) bool { return strings.Contains(literal, s) }) {
+		if source.constant() != "" && !source.hasSecret() {
 			c.warn(source.src, source.at, "body contains a private key that anyone who can read the plan can see; store the certificate as a secret and use certificate-id")
 		}
 		return (&suppliedCertificate{body: source, password: t["password"]}).run

@@ -35,15 +35,19 @@ type compiler struct {
 // findings are what the compiler has learned about a whole document or fragment. A document
 // inherits those of its fragments; see compiler.inherit.
 type findings struct {
+	summary
+	included  int                 // bytes of included fragments
+	once      map[string]*element // the elements that are allowed only once, by name
+	fragments map[string]*element // the roots of the included fragments; nil for an unusable one
+}
+
+// summary is the part of the findings that a Tree keeps.
+type summary struct {
 	dependencies []Dependency
 	references   []Reference
 	secrets      []string
 	bases        []BaseURL
-
-	elements  int
-	included  int                 // bytes of included fragments
-	once      map[string]*element // the elements that are allowed only once, by name
-	fragments map[string]*element // the roots of the included fragments; nil for an unusable one
+	elements     int
 
 	limitsRate    bool // some element uses the location's rate limit counters
 	usesQuotas    bool // some element uses the quota counters

@@ -63,8 +63,7 @@ func compileHeader(c *compiler, e *element, t terms) runner {
 
 // unfitSecret rejects a value with a secret that a header field cannot contain.
 func (c *compiler) unfitSecret(v *term) bool {
-	secret := slices.ContainsFunc(v.src.secrets, func(s string) bool { return strings.Contains(v.literal, s) })
-	if v.program != nil || httpguts.ValidHeaderFieldValue(v.literal) || !secret {
+	if v.program != nil || httpguts.ValidHeaderFieldValue(v.literal) || !v.hasSecret() {
 		return false
 	}
 	c.refuse(v.src, v.at, "the secret contains line breaks or control characters; a header value must be a single line of printable characters")

@@ -31,22 +31,13 @@ type step struct {
 
 // Tree is one compiled document: the steps of each section.
 type Tree struct {
+	summary
 	switches []step // see WithSwitches
 
-	file     string
-	elements int
-	scope    Scope
-	parts    [sectionCount]block
-	secrets  []string
-	bases    []BaseURL
-
-	dependencies []Dependency
-	references   []Reference
-	digest       func() string // identifies the text in the keys of cached responses
-
-	limitsRate    bool
-	usesQuotas    bool
-	usesHTTPCache bool
+	file   string
+	scope  Scope
+	parts  [sectionCount]block
+	digest func() string // identifies the text in the keys of cached responses
 }
 
 // LimitsRate reports whether the document uses the rate limit counters that the gateways

@@ -58,13 +58,10 @@ func compileDocument(d Document, s Scope, o Options) (*Tree, Problems) {
 	if s == ScopeGlobal {
 		c.referToCredentials(root)
 	}
-	t.elements, t.digest = c.elements, documentDigest(src, c.fragments)
+	t.summary, t.digest = c.summary, documentDigest(src, c.fragments)
 	if c.missing != "" { // the sections themselves are not known
 		t.parts[inbound] = block{steps: []step{{name: inbound.String(), scope: s, file: src.name, at: src.position(root.at), run: refuseWithout(c.missing)}}}
 	}
-	t.secrets, t.bases, t.limitsRate = c.secrets, c.bases, c.limitsRate
-	t.dependencies, t.references = c.dependencies, c.references
-	t.usesQuotas, t.usesHTTPCache = c.usesQuotas, c.usesHTTPCache
 	problems := r.sorted()
 	if len(problems) > 0 && len(c.secrets) > 0 {
 		_, masked := Read(d, s, o.masked())

@@ -95,25 +95,20 @@ func expand(template string, value func(name string, query bool) (string, bool))
 	var b strings.Builder
 	query := false
 	for {
-		i := strings.IndexByte(template, '{')
-		j := -1
-		if i >= 0 {
-			j = strings.IndexByte(template[i:], '}')
+		before, rest, _ := strings.Cut(template, "{")
+		name, after, closed := strings.Cut(rest, "}")
+		if !closed {
+			return b.String() + template, missing
 		}
-		if j < 0 {
-			b.WriteString(template)
-			return b.String(), missing
-		}
-		b.WriteString(template[:i])
-		query = query || strings.Contains(template[:i], "?")
-		name := template[i+1 : i+j]
+		query = query || strings.Contains(before, "?")
 		text, ok := value(name, query)
 		if !ok {
-			text = template[i : i+j+1]
+			text = "{" + name + "}"
 			missing = cmp.Or(missing, name)
 		}
+		b.WriteString(before)
 		b.WriteString(text)
-		template = template[i+j+1:]
+		template = after
 	}
 }
 

@@ -191,12 +191,7 @@ func (r *run) one(ctx context.Context, s *step) error {
 	return err
 }
 
-func (r *run) now() time.Time {
-	if r.x.Now != nil {
-		return r.x.Now()
-	}
-	return time.Now()
-}
+func (r *run) now() time.Time { return r.x.Time() }
 
 // worked returns how long the run has computed, without waiting.
 func (r *run) worked() time.Duration {

@@ -19,13 +19,7 @@ func variableKind() kind {
 			name, term := t["name"].constant(), t["value"]
 			c.flow = variableFlow(name, term)
 			return func(_ context.Context, r *run) error {
-				value := expr.Text(term.literal)
-				if term.program != nil {
-					var err error
-					if value, err = term.program.Eval(&r.x.Context); err != nil {
-						return err
-					}
-				}
+				value := term.typedValue(r)
 				r.store(name, value)
 				if r.x.Trace != nil {
 					term.saw(r, value.String())

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"meridian/internal/binread"
 )
 
 // formatVersion begins each stored response and index. Nodes of different releases can
@@ -53,15 +55,15 @@ func decodeEntry(data []byte) *entry {
 	if len(data) == 0 || data[0] != formatVersion {
 		return nil
 	}
-	d := decoder{rest: data[1:]}
-	e := &entry{status: int(d.number()), created: time.UnixMilli(d.number()), lifetime: time.Duration(d.number()), header: http.Header{}}
+	d := decoder{binread.Reader{Rest: data[1:]}}
+	e := &entry{status: int(d.Varint()), created: time.UnixMilli(d.Varint()), lifetime: time.Duration(d.Varint()), header: http.Header{}}
 	for range d.length() {
 		name := d.string()
 		e.header[name] = d.strings()
 	}
 	e.tag = d.string()
-	e.body = d.rest
-	if d.failed || e.status < 200 || e.status > 599 {
+	e.body = d.Rest
+	if d.Failed || e.status < 200 || e.status > 599 {
 		return nil
 	}
 	return e
@@ -86,8 +88,8 @@ func decodeIndex(data []byte) index {
 	if len(data) == 0 || data[0] != formatVersion {
 		return index{}
 	}
-	d := decoder{rest: data[1:]}
-	if i := (index{d.string(), time.UnixMilli(d.number()), d.strings()}); !d.failed {
+	d := decoder{binread.Reader{Rest: data[1:]}}
+	if i := (index{d.string(), time.UnixMilli(d.Varint()), d.strings()}); !d.Failed {
 		return i
 	}
 	return index{}
@@ -120,36 +122,18 @@ func appendStrings(b []byte, list []string) []byte {
 }
 
 // decoder reads what the append functions wrote. After a failure it returns zero values.
-type decoder struct {
-	rest   []byte
-	failed bool
-}
-
-func (d *decoder) number() int64 {
-	n, size := binary.Varint(d.rest)
-	if size <= 0 {
-		d.rest, d.failed = nil, true
-		return 0
-	}
-	d.rest = d.rest[size:]
-	return n
-}
+type decoder struct{ binread.Reader }
 
 func (d *decoder) length() int {
-	n := d.number()
-	if n < 0 || n > int64(min(len(d.rest), maxHeader)) {
-		d.rest, d.failed = nil, true
+	n := d.Varint()
+	if n < 0 || n > int64(min(len(d.Rest), maxHeader)) {
+		d.Fail()
 		return 0
 	}
 	return int(n)
 }
 
-func (d *decoder) string() string {
-	n := d.length()
-	s := string(d.rest[:n])
-	d.rest = d.rest[n:]
-	return s
-}
+func (d *decoder) string() string { return string(d.Bytes(d.length())) }
 
 func (d *decoder) strings() []string {
 	list := make([]string, d.length())

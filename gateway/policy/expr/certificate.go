@@ -101,11 +101,7 @@ func newCertificate(f *frame, a []Value) Value {
 func verifyCertificate(skip mtls.Skip) function {
 	return func(f *frame, a []Value) Value {
 		f.step(certificateSteps)
-		now := time.Now
-		if f.x.perRequest().Now != nil {
-			now = f.x.Now
-		}
-		err := f.x.Deployment.MutualTLS.ClientTrust().Verify(a[0].o.(certificate), now(), skip)
+		err := f.x.Deployment.MutualTLS.ClientTrust().Verify(a[0].o.(certificate), f.x.Time(), skip)
 		if err != nil && f.x.Trace != nil {
 			f.x.Trace("certificate verification failed: " + err.Error())
 		}

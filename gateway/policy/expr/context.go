@@ -46,6 +46,14 @@ type Context struct {
 	static     *Static // set only by EvalStatic
 }
 
+// Time returns the current time according to Now.
+func (x *Context) Time() time.Time {
+	if x.perRequest().Now != nil {
+		return x.Now()
+	}
+	return time.Now()
+}
+
 // The string fields of the following structs are exposed as properties by stringFields.
 
 // API is context.Api.

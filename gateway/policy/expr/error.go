@@ -97,8 +97,6 @@ func catchError(fn func()) (failed *Error) {
 // nullOnError returns the result of read, or null if it fails.
 func nullOnError(read func() Value) Value {
 	v := null()
-	if catchError(func() { v = read() }) != nil {
-		return null()
-	}
+	_ = catchError(func() { v = read() })
 	return v
 }

@@ -1,6 +1,7 @@
 package expr
 
 import (
+	"hash/fnv"
 	"slices"
 	"strconv"
 	"strings"
@@ -238,11 +239,9 @@ func objectMembers() []member {
 		}},
 		{"Equals(object value) bool", equal},
 		{"GetHashCode() int", func(_ *frame, a []Value) Value { // .NET does not specify the hash
-			h := uint32(2166136261)
-			for _, c := range []byte(a[0].String()) {
-				h = (h ^ uint32(c)) * 16777619
-			}
-			return integer(int(int32(h)))
+			h := fnv.New32a()
+			h.Write([]byte(a[0].String()))
+			return integer(int(int32(h.Sum32())))
 		}},
 		{"static Equals(object objA, object objB) bool", equal},
 		{"static ReferenceEquals(object objA, object objB) bool", equal},

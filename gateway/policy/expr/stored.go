@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+
+	"meridian/internal/binread"
 )
 
 // maxStoredDepth limits the nesting depth in EncodeValue, which guards against cyclic values.
@@ -116,7 +118,7 @@ func (e *valueEncoder) splitResponse(r *Response) (Value, []Value) {
 // DecodeValue reads the result of EncodeValue. ok is false if data is invalid. The error is
 // set only if the request's memory account has no room for the value.
 func (x *Context) DecodeValue(data []byte) (v Value, ok bool, err error) {
-	d := valueDecoder{x, data}
+	d := valueDecoder{x, binread.Reader{Rest: data}}
 	x.beginMetering()
 	failed := catchError(func() { v = d.decode(0) })
 	v = x.endMetering(v)
@@ -127,8 +129,8 @@ func (x *Context) DecodeValue(data []byte) (v Value, ok bool, err error) {
 }
 
 type valueDecoder struct {
-	x    *Context
-	rest []byte
+	x *Context
+	binread.Reader
 }
 
 func (d *valueDecoder) require(valid bool) {
@@ -137,20 +139,12 @@ func (d *valueDecoder) require(valid bool) {
 	}
 }
 
-func (d *valueDecoder) number() int64 {
-	n, size := binary.Varint(d.rest)
-	d.require(size > 0)
-	d.rest = d.rest[size:]
-	return n
-}
-
 func (d *valueDecoder) decode(depth int) Value {
 	kinds := storedKinds()
-	tag, n, length, count := uint64(d.number()), d.number(), uint64(d.number()), uint64(d.number())
-	d.require(depth <= maxStoredDepth && tag < uint64(len(kinds)) && length <= uint64(len(d.rest)))
+	tag, n, length, count := uint64(d.Varint()), d.Varint(), uint64(d.Varint()), uint64(d.Varint())
+	d.require(!d.Failed && depth <= maxStoredDepth && tag < uint64(len(kinds)) && length <= uint64(len(d.Rest)))
 	d.x.reserve(int(length) + 2*valueBytes)
-	v := Value{k: kinds[tag], n: n, s: string(d.rest[:length])}
-	d.rest = d.rest[length:]
+	v := Value{k: kinds[tag], n: n, s: string(d.Bytes(int(length)))}
 	var children []Value
 	for range count {
 		children = append(children, d.decode(depth+1))

@@ -140,14 +140,7 @@ func compareText(a, b, comparison Value) int {
 }
 
 // nullOrder puts null before everything else.
-func nullOrder(a, b Value) int { return boolToInt(a.k != kNull) - boolToInt(b.k != kNull) }
-
-func boolToInt(b bool) int {
-	if b {
-		return 1
-	}
-	return 0
-}
+func nullOrder(a, b Value) int { return boolean(a.k != kNull).int() - boolean(b.k != kNull).int() }
 
 func indexOf(s, part string, from int64, comparison Value) Value {
 	if from < 0 || from > int64(utf16Len(s)) {

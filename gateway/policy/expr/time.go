@@ -145,13 +145,7 @@ func timeMembers(k kind) []member {
 }
 
 // now returns the current time in .NET ticks.
-func (f *frame) now() int64 {
-	now := time.Now
-	if f.x.perRequest().Now != nil {
-		now = f.x.Now
-	}
-	return ticksOf(now())
-}
+func (f *frame) now() int64 { return ticksOf(f.x.Time()) }
 
 func dateMembers() []member {
 	const ymd, hms = "int year, int month, int day", "int hour, int minute, int second"

@@ -1,6 +1,7 @@
 package jwt
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -82,16 +83,13 @@ type Verifier struct {
 // New returns a Verifier. It can fail only if a Registerer is set.
 func New(o Options) (*Verifier, error) {
 	v := &Verifier{
-		store: o.Store, log: o.Logger,
+		store: o.Store, log: cmp.Or(o.Logger, slog.New(slog.DiscardHandler)),
 		fetchResults: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "meridian_jwt_key_fetches_total", Help: "Fetches of signing keys from identity providers, by result.",
 		}, []string{"result"}),
 		signatureChecks: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "meridian_jwt_signature_checks_total", Help: "Signature checks of tokens that were not in the cache.",
 		}),
-	}
-	if v.log == nil {
-		v.log = slog.New(slog.DiscardHandler)
 	}
 	if o.Registerer != nil {
 		if err := errors.Join(o.Registerer.Register(v.fetchResults), o.Registerer.Register(v.signatureChecks)); err != nil {
