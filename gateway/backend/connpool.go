@@ -27,17 +27,15 @@ func (p *connPool) release() {
 		<-p.turn
 	}
 	if p.users.Add(-1) == 0 && p.retired.Load() {
-		p.closeIdle()
+		closeIdleConnections(p.transport)
 	}
 }
 
 // retire closes idle connections now, and the others when the last request finishes.
 func (p *connPool) retire() {
 	p.retired.Store(true)
-	p.closeIdle()
+	closeIdleConnections(p.transport)
 }
-
-func (p *connPool) closeIdle() { closeIdleConnections(p.transport) }
 
 // usable reports whether new requests may use the pool.
 func (p *connPool) usable(now time.Time) bool {

@@ -218,8 +218,5 @@ func (t TLS) verify(s tls.ConnectionState, roots *x509.CertPool, name string) er
 // parseIP returns host as an IP address without a zone, if it is one.
 func parseIP(host string) (netip.Addr, bool) {
 	a, err := netip.ParseAddr(host)
-	if err != nil {
-		return netip.Addr{}, false
-	}
-	return a.WithZone(""), true
+	return a.WithZone(""), err == nil
 }

@@ -106,12 +106,10 @@ func (x *callState) awaitTurn(conns *connPool) bool {
 		return true
 	default:
 	}
-	timer := time.NewTimer(pinWait)
-	defer timer.Stop()
 	select {
 	case conns.turn <- struct{}{}:
 		return true
-	case <-timer.C:
+	case <-time.After(pinWait):
 	case <-x.req.Context().Done():
 	}
 	return false

@@ -14,11 +14,7 @@ const sweepInterval = 500 * time.Millisecond
 // pools, and retries hosts that have never been resolved. It rereads the addresses of
 // resolved hosts only when Renew is called.
 func (b *Backends) sweep(ctx context.Context) {
-	tick := time.NewTicker(sweepInterval)
-	defer tick.Stop()
-	compare, history := time.NewTicker(compareInterval), time.NewTicker(historyInterval)
-	defer compare.Stop()
-	defer history.Stop()
+	tick, compare, history := time.Tick(sweepInterval), time.Tick(compareInterval), time.Tick(historyInterval)
 	b.sweepOnce(ctx)
 	for {
 		select {
@@ -26,15 +22,15 @@ func (b *Backends) sweep(ctx context.Context) {
 			return
 		case <-b.renewSignal:
 			b.renew(ctx)
-		case <-compare.C:
+		case <-compare:
 			for _, g := range b.Live().compared {
 				b.compare(g, time.Now())
 			}
-		case <-history.C:
+		case <-history:
 			for _, e := range b.Live().endpoints {
 				e.counts.advanceHistory()
 			}
-		case <-tick.C:
+		case <-tick:
 			b.sweepOnce(ctx)
 		}
 	}
