@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"strings"
 	"time"
 
 	"github.com/miekg/dns"
@@ -192,7 +191,8 @@ func (r *parsedReply) follow(records []dns.RR, name dnswire.Name) (last dnswire.
 // addAddress adds the address of an A or AAAA record to r. It skips multicast and unspecified
 // addresses, such as the 0.0.0.0 that filtering DNS servers return for blocked names.
 func (r *parsedReply) addAddress(rr dns.RR) {
-	if addr := addressOf(rr).Unmap(); addr.IsValid() && !addr.IsUnspecified() && !addr.IsMulticast() {
+	addr, ok := (&dnswire.Record{RR: rr}).Addr()
+	if addr = addr.Unmap(); ok && !addr.IsUnspecified() && !addr.IsMulticast() {
 		r.addrs = append(r.addrs, addr)
 		r.ttl = min(r.ttl, seconds(rr.Header().Ttl))
 	}
@@ -227,22 +227,8 @@ func (r *parsedReply) negative(msg *dns.Msg, aliased bool, last dnswire.Name) pa
 
 // owner returns a record's name in canonical form, or "" if the name is invalid.
 func owner(rr dns.RR) dnswire.Name {
-	name, err := dnswire.ParseName(strings.ToLower(rr.Header().Name))
-	if err != nil {
-		return ""
-	}
+	name, _ := dnswire.ParseName(rr.Header().Name)
 	return name
-}
-
-// addressOf returns the address of an A or AAAA record, else the zero Addr.
-func addressOf(rr dns.RR) (addr netip.Addr) {
-	switch rr := rr.(type) {
-	case *dns.A:
-		addr, _ = netip.AddrFromSlice(rr.A.To4())
-	case *dns.AAAA:
-		addr, _ = netip.AddrFromSlice(rr.AAAA)
-	}
-	return addr
 }
 
 // seconds converts a TTL to a duration. A TTL with the top bit set is treated as zero (RFC 2181

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
-	"strings"
 	"syscall"
 	"time"
 
@@ -82,14 +81,12 @@ func replyRecords(rrs []dns.RR) []ReplyRecord {
 		if head.Rrtype == dns.TypeOPT {
 			continue
 		}
-		r := ReplyRecord{Name: owner(rr), Type: head.Rrtype, TTL: head.Ttl, Data: strings.TrimPrefix(rr.String(), head.String()), RR: rr}
-		r.Target, _ = (&dnswire.Record{RR: rr}).Target()
-		r.Addr = addressOf(rr)
-		switch rr := rr.(type) {
-		case *dns.SOA:
-			r.Serial = rr.Serial
-		case *dns.RFC3597:
-			r.Data = `\# ` + fmt.Sprint(len(rr.Rdata)/2) + " " + rr.Rdata
+		record := dnswire.Record{RR: rr}
+		r := ReplyRecord{Name: owner(rr), Type: head.Rrtype, TTL: head.Ttl, Data: record.Data(), RR: rr}
+		r.Target, _ = record.Target()
+		r.Addr, _ = record.Addr()
+		if soa, ok := rr.(*dns.SOA); ok {
+			r.Serial = soa.Serial
 		}
 		out = append(out, r)
 	}

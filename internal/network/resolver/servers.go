@@ -18,7 +18,7 @@ const (
 // servers tracks the recursive servers and their recent failures. It is safe for concurrent use.
 type servers struct {
 	mu   sync.Mutex
-	list []server
+	list []server // never empty
 }
 
 type server struct {
@@ -49,10 +49,8 @@ func (s *servers) set(addrs []netip.AddrPort) {
 func (s *servers) order(now time.Time, shift int) []netip.AddrPort {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	rotated := make([]server, 0, len(s.list))
-	for i := range s.list {
-		rotated = append(rotated, s.list[(i+shift)%len(s.list)])
-	}
+	shift %= len(s.list)
+	rotated := slices.Concat(s.list[shift:], s.list[:shift])
 	slices.SortStableFunc(rotated, func(a, b server) int {
 		return cmp.Compare(max(0, a.until.Sub(now)), max(0, b.until.Sub(now)))
 	})

@@ -1,6 +1,7 @@
 package resolver
 
 import (
+	"cmp"
 	"context"
 	"net/netip"
 	"slices"
@@ -14,24 +15,51 @@ import (
 // maxNameServers limits the result of NameServers.
 const maxNameServers = 32
 
-// NameServers looks up a zone's NS records and returns the sorted server names. The result is not
-// cached, and is empty if zone is not a zone apex. DNSSEC validation is disabled, so that a broken
-// chain of trust can be examined. Errors have the type *Error.
-func (r *Resolver) NameServers(ctx context.Context, zone dnswire.Name) ([]dnswire.Name, error) {
+// ask looks up the records of a type at name itself, without the cache. classify returns the kind of
+// failure of a reply that has the given records, or 0. cd disables DNSSEC validation by the server.
+func (r *Resolver) ask(
+	ctx context.Context, name dnswire.Name, rrtype uint16, cd bool, classify func(*dns.Msg, []dnswire.Record) Kind,
+) ([]dnswire.Record, error) {
 	ctx, cancel := context.WithTimeout(ctx, r.budget())
 	defer cancel()
-	var names []dnswire.Name
-	_, fail := r.attempt(ctx, zone, dns.TypeNS, 0, true, func(msg *dns.Msg) parsedReply {
-		kind := failure(msg)
-		if kind == 0 {
-			names, kind = nameServers(msg, zone)
+	var records []dnswire.Record
+	_, fail := r.attempt(ctx, name, rrtype, 0, cd, func(msg *dns.Msg) parsedReply {
+		records = nil
+		for _, rr := range msg.Answer {
+			if head := rr.Header(); head.Rrtype == rrtype && owner(rr) == name {
+				records = append(records, dnswire.Record{Name: name, Type: rrtype, TTL: head.Ttl, RR: rr})
+			}
 		}
-		return parsedReply{kind: kind}
+		return parsedReply{kind: cmp.Or(failure(msg), classify(msg, records))}
 	})
 	if fail != nil {
 		return nil, fail
 	}
-	return names, nil
+	return records, nil
+}
+
+// NameServers looks up a zone's NS records and returns the sorted server names. The result is not
+// cached, and is empty if zone is not a zone apex. DNSSEC validation is disabled, so that a broken
+// chain of trust can be examined. Errors have the type *Error.
+func (r *Resolver) NameServers(ctx context.Context, zone dnswire.Name) ([]dnswire.Name, error) {
+	records, err := r.ask(ctx, zone, dns.TypeNS, true, func(msg *dns.Msg, records []dnswire.Record) Kind {
+		switch {
+		case len(records) > 0:
+			return 0
+		case msg.Rcode == dns.RcodeNameError:
+			return NXDomain
+		}
+		return NoData
+	})
+	var names []dnswire.Name
+	for _, record := range records {
+		if name, ok := record.Target(); ok {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	names = slices.Compact(names)
+	return names[:min(len(names), maxNameServers)], err
 }
 
 // Unvalidated returns the addresses of a name with DNSSEC validation disabled, or nil if
@@ -51,95 +79,26 @@ func (r *Resolver) Unvalidated(ctx context.Context, name dnswire.Name) []netip.A
 // DS returns the DS records of a zone according to the recursive servers, with DNSSEC
 // validation disabled. They are not cached. An error is an *Error.
 func (r *Resolver) DS(ctx context.Context, zone dnswire.Name) ([]*dns.DS, error) {
-	ctx, cancel := context.WithTimeout(ctx, r.budget())
-	defer cancel()
-	var records []*dns.DS
-	_, fail := r.attempt(ctx, zone, dns.TypeDS, 0, true, func(msg *dns.Msg) parsedReply {
-		records = nil
-		for _, rr := range msg.Answer {
-			if ds, ok := rr.(*dns.DS); ok && owner(rr) == zone {
-				records = append(records, ds)
-			}
-		}
-		return parsedReply{kind: failure(msg)}
-	})
-	if fail != nil {
-		return nil, fail
-	}
-	return records, nil
-}
-
-// nameServers reads the NS records of zone.
-func nameServers(msg *dns.Msg, zone dnswire.Name) ([]dnswire.Name, Kind) {
-	var names []dnswire.Name
-	for _, rr := range msg.Answer {
-		ns, ok := rr.(*dns.NS)
-		if !ok || owner(rr) != zone {
-			continue
-		}
-		if name, err := dnswire.ParseName(ns.Ns); err == nil {
-			names = append(names, name)
+	records, err := r.ask(ctx, zone, dns.TypeDS, true, func(*dns.Msg, []dnswire.Record) Kind { return 0 })
+	var out []*dns.DS
+	for _, record := range records {
+		if ds, ok := record.RR.(*dns.DS); ok {
+			out = append(out, ds)
 		}
 	}
-	switch {
-	case len(names) > 0:
-		slices.Sort(names)
-		names = slices.Compact(names)
-		return names[:min(len(names), maxNameServers)], 0
-	case msg.Rcode == dns.RcodeNameError:
-		return nil, NXDomain
-	}
-	return nil, NoData
-}
-
-// Alias returns the target of the CNAME record at name, or "" if there is none. The result is not
-// cached. Errors have the type *Error.
-func (r *Resolver) Alias(ctx context.Context, name dnswire.Name) (dnswire.Name, error) {
-	ctx, cancel := context.WithTimeout(ctx, r.budget())
-	defer cancel()
-	target := dnswire.Name("")
-	_, fail := r.attempt(ctx, name, dns.TypeCNAME, 0, false, func(msg *dns.Msg) parsedReply {
-		if kind := failure(msg); kind != 0 {
-			return parsedReply{kind: kind}
-		}
-		for _, rr := range msg.Answer {
-			if alias, ok := rr.(*dns.CNAME); ok && owner(rr) == name {
-				if to, err := dnswire.ParseName(alias.Target); err == nil {
-					target = to
-				}
-			}
-		}
-		return parsedReply{}
-	})
-	if fail != nil {
-		return "", fail
-	}
-	return target, nil
+	return out, err
 }
 
 // Records returns the records of a type at name itself. The result is not cached, and is empty only if a
 // server says that there are none. Errors have the type *Error.
 func (r *Resolver) Records(ctx context.Context, name dnswire.Name, rrtype uint16) ([]dnswire.Record, error) {
-	ctx, cancel := context.WithTimeout(ctx, r.budget())
-	defer cancel()
-	var records []dnswire.Record
-	_, fail := r.attempt(ctx, name, rrtype, 0, false, func(msg *dns.Msg) parsedReply {
-		records = nil
-		for _, rr := range msg.Answer {
-			if head := rr.Header(); head.Rrtype == rrtype && owner(rr) == name {
-				records = append(records, dnswire.Record{Name: name, Type: rrtype, TTL: head.Ttl, RR: rr})
-			}
-		}
+	return r.ask(ctx, name, rrtype, false, func(msg *dns.Msg, records []dnswire.Record) Kind {
 		hasSOA := slices.ContainsFunc(msg.Ns, func(rr dns.RR) bool { return rr.Header().Rrtype == dns.TypeSOA })
 		if len(records) == 0 && msg.Rcode == dns.RcodeSuccess && !hasSOA {
-			return parsedReply{kind: BadReply} // a referral, or Unbound's reply for a lame delegation
+			return BadReply // a referral, or Unbound's reply for a lame delegation
 		}
-		return parsedReply{kind: failure(msg)}
+		return 0
 	})
-	if fail != nil {
-		return nil, fail
-	}
-	return records, nil
 }
 
 // Steered reports whether a name resolves to different addresses for clients in the two IPv4
@@ -159,11 +118,7 @@ func (r *Resolver) Steered(ctx context.Context, name dnswire.Name, one, other ne
 func (r *Resolver) subnetAddrs(ctx context.Context, name dnswire.Name, client netip.Prefix) []netip.Addr {
 	q := newQuestion(name, dns.TypeA)
 	q.client = client
-	servers := r.servers.order(time.Now(), 0)
-	if len(servers) == 0 {
-		return nil
-	}
-	msg, err := r.client.query(ctx, servers[0], q)
+	msg, err := r.client.query(ctx, r.servers.order(time.Now(), 0)[0], q)
 	if err != nil || dnswire.SubnetScope(msg) == 0 {
 		return nil
 	}
