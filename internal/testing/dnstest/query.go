@@ -17,17 +17,10 @@ import (
 
 // message is a query that is being built.
 type message struct {
-	id      uint16
-	flags   uint16
-	name    string
-	rrtype  uint16
-	class   uint16
-	noQuery bool // omit the question section
-	edns    bool
-	size    uint16
-	version uint8
-	z       uint16
-	options []byte
+	dns.Msg
+	opt        *dns.OPT
+	class      uint16
+	headerOnly bool
 }
 
 // Query builds a query from a line with a type, a name and options that begin
@@ -36,7 +29,8 @@ type message struct {
 // keepalive, zoneversion, ednsopt=CODE[:HEX]. Without +noedns there is an OPT
 // record with a size of 1232. The name keeps its case.
 func Query(line string) ([]byte, error) {
-	m := message{id: 0x1d0c, class: dns.ClassINET, edns: true, size: 1232}
+	m := message{class: dns.ClassINET}
+	m.Id, m.opt = 0x1d0c, m.SetEdns0(1232, false).IsEdns0()
 	var words []string
 	for _, w := range strings.Fields(line) {
 		word, isFlag := strings.CutPrefix(w, "+")
@@ -52,20 +46,19 @@ func Query(line string) ([]byte, error) {
 	if err := m.setQuestion(words); err != nil {
 		return nil, fmt.Errorf("reading query %q: %w", line, err)
 	}
-	return m.pack()
+	return m.Pack()
 }
 
 // setQuestion parses the type and the name.
 func (m *message) setQuestion(words []string) error {
-	if m.noQuery {
+	if m.headerOnly {
 		return nil
 	}
 	if len(words) != 2 {
 		return fmt.Errorf("%d words: want a type and a name", len(words))
 	}
-	m.name = dns.Fqdn(words[1])
 	rrtype, err := typeOf(words[0])
-	m.rrtype = rrtype
+	m.Question = []dns.Question{{Name: dns.Fqdn(words[1]), Qtype: rrtype, Qclass: m.class}}
 	return err
 }
 
@@ -79,17 +72,19 @@ func typeOf(s string) (uint16, error) {
 
 // set applies one option.
 func (m *message) set(name, value string) error {
-	if bit, ok := map[string]uint16{"rd": 1 << 8, "cd": 1 << 4, "ad": 1 << 5}[name]; ok {
-		m.flags |= bit
-		return nil
-	}
 	switch name {
+	case "rd":
+		m.RecursionDesired = true
+	case "cd":
+		m.CheckingDisabled = true
+	case "ad":
+		m.AuthenticatedData = true
 	case "do":
-		m.z |= 1 << 15
+		m.opt.SetDo()
 	case "noedns":
-		m.edns = false
+		m.Extra = nil
 	case "header-only":
-		m.noQuery = true
+		m.headerOnly = true
 	case "class":
 		m.class = dns.StringToClass[value]
 	case "nsid", "keepalive", "zoneversion", "cookie", "subnet", "ednsopt":
@@ -107,15 +102,15 @@ func (m *message) setNumber(name, value string) error {
 	}
 	switch name {
 	case "edns":
-		m.version = uint8(n)
+		m.opt.SetVersion(uint8(n))
 	case "bufsize":
-		m.size = uint16(n)
+		m.opt.SetUDPSize(uint16(n))
 	case "ednsflags":
-		m.z |= uint16(n)
+		m.opt.Hdr.Ttl |= uint32(n)
 	case "opcode":
-		m.flags |= uint16(n) << 11
+		m.Opcode = int(n)
 	case "id":
-		m.id = uint16(n)
+		m.Id = uint16(n)
 	default:
 		return fmt.Errorf("unknown word")
 	}
@@ -141,9 +136,7 @@ func (m *message) setOption(name, value string) error {
 	default:
 		data, err = hex.DecodeString(value)
 	}
-	m.options = binary.BigEndian.AppendUint16(m.options, code)
-	m.options = binary.BigEndian.AppendUint16(m.options, uint16(len(data)))
-	m.options = append(m.options, data...)
+	m.opt.Option = append(m.opt.Option, &dns.EDNS0_LOCAL{Code: code, Data: data}) // sent unchanged
 	return err
 }
 
@@ -159,33 +152,6 @@ func subnet(value string) ([]byte, error) {
 	}
 	data := []byte{0, family, byte(p.Bits()), 0}
 	return append(data, p.Masked().Addr().AsSlice()[:(p.Bits()+7)/8]...), nil
-}
-
-func (m *message) pack() ([]byte, error) {
-	b := binary.BigEndian.AppendUint16(nil, m.id)
-	b = binary.BigEndian.AppendUint16(b, m.flags)
-	b = append(b, make([]byte, 8)...)
-	if !m.noQuery {
-		b[5] = 1
-		name := make([]byte, 256)
-		n, err := dns.PackDomainName(m.name, name, 0, nil, false)
-		if err != nil {
-			return nil, fmt.Errorf("packing name %q: %w", m.name, err)
-		}
-		b = append(b, name[:n]...)
-		b = binary.BigEndian.AppendUint16(b, m.rrtype)
-		b = binary.BigEndian.AppendUint16(b, m.class)
-	}
-	if m.edns {
-		b[11] = 1
-		b = append(b, 0, 0, 41)
-		b = binary.BigEndian.AppendUint16(b, m.size)
-		b = append(b, 0, m.version)
-		b = binary.BigEndian.AppendUint16(b, m.z)
-		b = binary.BigEndian.AppendUint16(b, uint16(len(m.options)))
-		b = append(b, m.options...)
-	}
-	return b, nil
 }
 
 // Patience is how long a client waits for a reply.

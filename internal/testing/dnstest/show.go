@@ -31,9 +31,6 @@ func Show(reply []byte) (string, error) {
 
 func status(m *dns.Msg) string {
 	words := []string{dns.RcodeToString[m.Rcode], "qr"}
-	if opt := m.IsEdns0(); opt != nil {
-		words[0] = dns.RcodeToString[opt.ExtendedRcode()&^15|m.Rcode&15]
-	}
 	if m.Rcode == dns.RcodeBadVers {
 		words[0] = "BADVERS"
 	}
@@ -99,10 +96,11 @@ func option(o dns.EDNS0) string {
 
 // Option returns the raw data of the first EDNS option with the given code.
 func Option(reply []byte, code uint16) (data []byte, ok bool) {
-	if new(dns.Msg).Unpack(reply) != nil {
+	var m dns.Msg
+	if m.Unpack(reply) != nil {
 		return nil, false
 	}
-	rest, _ := afterOPT(reply) // without an OPT record, there are no options
+	rest := optData(reply, len(m.Question))
 	for len(rest) >= 4 {
 		end := 4 + int(binary.BigEndian.Uint16(rest[2:])) // Unpack has checked the lengths
 		if binary.BigEndian.Uint16(rest) == code {
@@ -113,27 +111,19 @@ func Option(reply []byte, code uint16) (data []byte, ok bool) {
 	return nil, false
 }
 
-// afterOPT returns the data of the OPT record, which must be the last record of
-// a reply.
-func afterOPT(reply []byte) ([]byte, error) {
+// optData returns the data of the OPT record in a valid reply, or nil if there is none.
+func optData(reply []byte, questions int) []byte {
 	off := 12
-	for range int(binary.BigEndian.Uint16(reply[4:])) {
-		_, end, err := dns.UnpackDomainName(reply, off)
-		if err != nil {
-			return nil, err
-		}
+	for range questions {
+		_, end, _ := dns.UnpackDomainName(reply, off)
 		off = end + 4
 	}
 	for off < len(reply) {
-		_, head, err := dns.UnpackDomainName(reply, off)
-		if err != nil || head+10 > len(reply) {
-			return nil, fmt.Errorf("record at %d is cut", off)
+		var rr dns.RR
+		rr, off, _ = dns.UnpackRR(reply, off) // after an error, off is the end of the reply
+		if opt, ok := rr.(*dns.OPT); ok {
+			return reply[off-int(opt.Hdr.Rdlength) : off]
 		}
-		end := head + 10 + int(binary.BigEndian.Uint16(reply[head+8:]))
-		if binary.BigEndian.Uint16(reply[head:]) == dns.TypeOPT && end <= len(reply) {
-			return reply[head+10 : end], nil
-		}
-		off = end
 	}
-	return nil, fmt.Errorf("no OPT record")
+	return nil
 }
