@@ -65,11 +65,6 @@ func (c *conn) SetLinger(seconds int) error {
 
 // Close ends both directions. By default, data already written still arrives.
 func (c *conn) Close() error {
-	c.end()
-	return nil
-}
-
-func (c *conn) end() {
 	c.once.Do(func() {
 		close(c.done)
 		c.reading.stop()
@@ -83,6 +78,7 @@ func (c *conn) end() {
 		delete(c.host.conns, c)
 		c.host.mu.Unlock()
 	})
+	return nil
 }
 
 // CloseWrite ends the sending direction.

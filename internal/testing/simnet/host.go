@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"os"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -27,8 +28,9 @@ type Traffic struct{ Packets, PacketBytes, StreamBytes int }
 // Host is a machine with one IP address. It implements the network interface
 // that a node uses.
 type Host struct {
-	net *Network
-	ip  string
+	net    *Network
+	ip     string
+	frozen atomic.Bool
 
 	mu        sync.Mutex
 	port      int
@@ -36,7 +38,6 @@ type Host struct {
 	listeners map[int]*listener
 	conns     map[*conn]bool
 	held      []func()
-	frozen    bool
 	forward   *Host // see Forward
 	sent      Traffic
 }
@@ -80,23 +81,14 @@ func (h *Host) listener(port int) *listener {
 // Freeze stops the host's traffic in both directions. Traffic is delivered at
 // Thaw, as for a process that is stopped and resumed. Unlike those of a stopped
 // process, its goroutines keep running.
-func (h *Host) Freeze() {
-	h.net.mu.Lock()
-	h.net.freeze[h] = true
-	h.net.mu.Unlock()
-	h.mu.Lock()
-	h.frozen = true
-	h.mu.Unlock()
-}
+func (h *Host) Freeze() { h.frozen.Store(true) }
 
 // Thaw ends a Freeze.
 func (h *Host) Thaw() {
-	h.net.mu.Lock()
-	delete(h.net.freeze, h)
-	h.net.mu.Unlock()
 	h.mu.Lock()
 	held := h.held
-	h.held, h.frozen = nil, false
+	h.held = nil
+	h.frozen.Store(false)
 	h.mu.Unlock()
 	for _, f := range held {
 		f()
@@ -125,7 +117,7 @@ func (h *Host) Kill() {
 // pass calls f now or, if the host is frozen, at Thaw.
 func (h *Host) pass(f func()) {
 	h.mu.Lock()
-	if h.frozen {
+	if h.frozen.Load() {
 		if len(h.held) < maxHeld {
 			h.held = append(h.held, f)
 		}
@@ -227,7 +219,7 @@ func (h *Host) try(at netip.AddrPort) (c *conn, roundTrip time.Duration, err err
 func (h *Host) opened(ctx context.Context, c *conn, wait time.Duration, err error, at netip.AddrPort) (net.Conn, error) {
 	if !backoff.Sleep(ctx.Done(), wait) {
 		if c != nil {
-			c.end()
+			_ = c.Close()
 		}
 		return nil, h.refused(at, os.ErrDeadlineExceeded)
 	}

@@ -17,7 +17,6 @@ type Network struct {
 	links       map[linkKey]*linkState
 	defaultLink Link
 	watch       func(from, to string, packet []byte)
-	freeze      map[*Host]bool
 	firewall    func(from, to netip.AddrPort) bool
 }
 
@@ -25,7 +24,7 @@ type Network struct {
 func New(seed uint64) *Network {
 	return &Network{
 		seed: seed, hosts: map[string]*Host{}, links: map[linkKey]*linkState{},
-		defaultLink: Link{Delay: time.Millisecond}, freeze: map[*Host]bool{},
+		defaultLink: Link{Delay: time.Millisecond},
 	}
 }
 
@@ -142,7 +141,7 @@ func (n *Network) segment(from, to *Host) (delay time.Duration, passes bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	delay, passes = n.link(from.ip, to.ip).segment()
-	return delay, passes && !n.freeze[from] && !n.freeze[to]
+	return delay, passes && !from.frozen.Load() && !to.frozen.Load()
 }
 
 func (n *Network) host(ip string) *Host {

@@ -148,14 +148,14 @@ func newListener(h *Host, port int) *listener {
 func (l *listener) arrive(c *conn) {
 	select {
 	case <-l.done:
-		c.end()
+		_ = c.Close()
 		return
 	default:
 	}
 	select {
 	case l.in <- c:
 	default:
-		c.end()
+		_ = c.Close()
 	}
 }
 
@@ -177,11 +177,10 @@ func (l *listener) Close() error {
 		for {
 			select {
 			case c := <-l.in:
-				c.end()
-				continue
+				_ = c.Close()
 			default:
+				return
 			}
-			return
 		}
 	})
 	return nil
