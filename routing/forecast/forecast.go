@@ -134,17 +134,17 @@ type clientShares struct {
 	failOpen float64
 }
 
-func (p *clientShares) clear(destinations int) {
+func (p *clientShares) clear() {
 	for _, n := range p.reached {
 		p.share[n], p.ms[n] = 0, 0
 	}
 	p.reached, p.failOpen = p.reached[:0], 0
-	for len(p.share) < destinations {
-		p.share, p.ms = append(p.share, 0), append(p.ms, 0)
-	}
 }
 
 func (p *clientShares) add(n int, part, ms float64) {
+	for len(p.share) <= n {
+		p.share, p.ms = append(p.share, 0), append(p.ms, 0)
+	}
 	if p.share[n] == 0 {
 		p.reached = append(p.reached, n)
 	}
@@ -154,8 +154,8 @@ func (p *clientShares) add(n int, part, ms float64) {
 
 // route computes how a client's queries for a profile are divided among the destinations in routing
 // state c. It overwrites p with the result.
-func (m *forecaster) route(p *clientShares, c *indexedSide, profile routing.ProfileName, client routing.Client) {
-	p.clear(len(m.destinations.list))
+func (c *indexedSide) route(p *clientShares, profile routing.ProfileName, client routing.Client) {
+	p.clear()
 	id, known := c.ProfileID(profile)
 	if !known {
 		p.add(0, 1, 0)
@@ -168,11 +168,6 @@ func (m *forecaster) route(p *clientShares, c *indexedSide, profile routing.Prof
 	}
 	c.Odds(&routing.Query{Profile: id, Client: client}, func(o routing.Chance) {
 		targets := c.targets(o.Set)
-		// Grow the slices if c.targets has just registered a new destination.
-		if len(p.share) < len(m.destinations.list) {
-			p.share = append(p.share, make([]float64, len(m.destinations.list)-len(p.share))...)
-			p.ms = append(p.ms, make([]float64, len(m.destinations.list)-len(p.ms))...)
-		}
 		for _, s := range targets {
 			ms := 0.0
 			if int(s.location) < len(times) {
@@ -192,8 +187,8 @@ func (m *forecaster) tally(profile routing.ProfileName, clients []Clients) *tall
 	totalClients := totalWeight(clients)
 	for i := range clients {
 		c := &clients[i]
-		m.route(&m.sharesBefore, m.before, profile, c.Client)
-		m.route(&m.sharesAfter, m.after, profile, c.Client)
+		m.before.route(&m.sharesBefore, profile, c.Client)
+		m.after.route(&m.sharesAfter, profile, c.Client)
 		t.count(&m.sharesBefore, &m.sharesAfter, c.Weight/totalClients)
 	}
 	return t

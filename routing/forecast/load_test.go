@@ -105,8 +105,6 @@ func TestLoadWithLostAndGainedClients(t *testing.T) {
 // reverts the change.
 func TestPartlyStrandedClient(t *testing.T) {
 	var was, is clientShares
-	was.clear(3)
-	is.clear(3)
 	was.add(1, 1, 0)
 	for n, part := range []float64{0.25, 0.5, 0.25} {
 		is.add(n, part, 0)

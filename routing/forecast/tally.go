@@ -109,8 +109,7 @@ func (t *tally) count(from, to *clientShares, weight float64) {
 	t.failOpenAfter, t.failOpenBefore = t.failOpenAfter+weight*to.failOpen, t.failOpenBefore+weight*from.failOpen
 }
 
-// shareOf returns the share for destination n. It is 0 for a destination that was added after p was
-// filled.
+// shareOf returns the share for destination n. It is 0 if the client does not reach it.
 func (p *clientShares) shareOf(n int) float64 {
 	if n < len(p.share) {
 		return p.share[n]
