@@ -96,7 +96,7 @@ func (p *publisher) geographicTable(c *chooser) *lookupTable {
 	}
 	out.options = append(out.options, rest)
 	rounds := c.geoRounds()
-	key := slices.Concat([]byte{'G'}, maskKey(&rounds[0]), maskKey(&rounds[1]), []byte(c.n.geoKey))
+	key := fmt.Appendf(nil, "G%x%s", rounds, c.n.geoKey)
 	out.proj = p.internProjection(key, func() *projection {
 		return p.next.project(func(info *ClassInfo) uint16 {
 			if e, _, ok := rounds.match(p.next.chains[info.Geo], c.n.mapping); ok {

@@ -1,7 +1,5 @@
 package routing
 
-import "encoding/binary"
-
 // ordinalSet is a bit set of endpoint indexes within one profile.
 type ordinalSet [4]uint64
 
@@ -15,12 +13,4 @@ func maskOf(members []uint8) ordinalSet {
 		o.add(e)
 	}
 	return o
-}
-
-func maskKey(o *ordinalSet) []byte {
-	var b []byte
-	for _, word := range o {
-		b = binary.BigEndian.AppendUint64(b, word)
-	}
-	return b
 }
