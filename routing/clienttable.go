@@ -1,6 +1,7 @@
 package routing
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"iter"
@@ -90,30 +91,50 @@ type ClientTable struct {
 }
 
 // NewClientTable builds a table from blocks, which must be disjoint and sorted by address, IPv4
-// first. Addresses outside all blocks get class 0. It iterates over blocks twice, so that it can
-// allocate the exact size. The table retains the classes slice.
+// first. Addresses outside all blocks get class 0. The table retains the classes slice.
 func NewClientTable(blocks iter.Seq[Block], classes []ClassInfo) (*ClientTable, error) {
-	if err := checkClassCount(len(classes)); err != nil {
-		return nil, err
-	}
-	var size clientTableSize
-	if err := fillGaps(blocks, len(classes), size.add); err != nil {
-		return nil, err
-	}
-	t, err := size.table(classes)
+	all := slices.Collect(blocks)
+	long := slices.ContainsFunc(all, func(b Block) bool { return b.Prefix.Bits() > 64 })
+	t, err := emptyClientTable(classes, 0, 0, long)
 	if err != nil {
 		return nil, err
 	}
-	if err := fillGaps(blocks, len(classes), t.append); err != nil {
+	ipv4 := 0
+	for ipv4 < len(all) && all[ipv4].Prefix.Addr().Is4() {
+		ipv4++
+	}
+	if err := cmp.Or(t.appendBlocks(all[:ipv4], 32), t.appendBlocks(all[ipv4:], 128)); err != nil {
 		return nil, err
 	}
 	t.index()
 	return t, nil
 }
 
-func checkClassCount(n int) error {
-	if n == 0 || n > MaxClasses {
-		return fmt.Errorf("the client table has %d classes, but must have between 1 and %d", n, MaxClasses)
+// appendBlocks appends the blocks of one address family, and covers the gaps between them with
+// blocks of class 0. width is the address length in bits.
+func (t *ClientTable) appendBlocks(blocks []Block, width int) error {
+	var next, end uint128 // next is the first address not yet covered; it wraps to 0 at the end
+	for i, b := range blocks {
+		p := b.Prefix
+		if !p.IsValid() || p != p.Masked() || p.Addr().BitLen() != width || int(b.Class) >= len(t.info) {
+			return fmt.Errorf("client table: block %v of class %d: "+
+				"must be a masked prefix of %d bits and have a class below %d", p, b.Class, width, len(t.info))
+		}
+		first := addrToUint128(p.Addr())
+		if width == 32 {
+			first = uint128{hi: first.lo << 32} // as in a Run
+		}
+		if i > 0 && (next == end || first.less(next)) {
+			return fmt.Errorf("client table: block %v overlaps an earlier one or is out of order", p)
+		}
+		if next != first {
+			t.appendRange(next, first, 0, width)
+		}
+		next = first.add(pow2(128 - p.Bits()))
+		t.appendRange(first, next, b.Class, width)
+	}
+	if len(blocks) == 0 || next != end {
+		t.appendRange(next, end, 0, width)
 	}
 	return nil
 }
@@ -144,42 +165,21 @@ func tiesOf(classes []ClassInfo) (ties [][]LocationID) {
 	return slices.CompactFunc(ties, slices.Equal)
 }
 
-// clientTableSize counts the blocks of a table before it is allocated.
-type clientTableSize struct {
-	ipv4, ipv6 int
-	long       bool // true if any IPv6 prefix is longer than /64
-}
-
-func (s *clientTableSize) add(_ uint128, prefixBits int, _ ClassID, width int) {
-	if width == 32 {
-		s.ipv4++
-		return
+// emptyClientTable allocates a table with capacity for the given numbers of blocks. long must be
+// true if any IPv6 prefix is longer than /64.
+func emptyClientTable(classes []ClassInfo, ipv4, ipv6 int, long bool) (*ClientTable, error) {
+	if n := len(classes); n == 0 || n > MaxClasses {
+		return nil, fmt.Errorf("the client table has %d classes, but must have between 1 and %d", n, MaxClasses)
 	}
-	s.ipv6++
-	s.long = s.long || prefixBits > 64
-}
-
-// table allocates an empty table with capacity for the counted blocks.
-func (s *clientTableSize) table(classes []ClassInfo) (*ClientTable, error) {
 	ties := tiesOf(classes)
 	if len(ties) > MaxTies {
 		return nil, fmt.Errorf("the client table has %d groups of equally near locations, but may have at most %d", len(ties), MaxTies)
 	}
 	return &ClientTable{
 		info: classes, ties: ties, unroutable: slices.IndexFunc(classes, func(c ClassInfo) bool { return c.Unroutable }),
-		start4: make([]uint32, 0, s.ipv4), start6: newUint128List(s.ipv6, s.long),
-		bits: make([]uint8, 0, s.ipv4+s.ipv6), class: make([]ClassID, 0, s.ipv4+s.ipv6),
+		start4: make([]uint32, 0, ipv4), start6: newUint128List(ipv6, long),
+		bits: make([]uint8, 0, ipv4+ipv6), class: make([]ClassID, 0, ipv4+ipv6),
 	}, nil
-}
-
-func (t *ClientTable) append(first uint128, prefixBits int, class ClassID, width int) {
-	if width == 32 {
-		t.start4 = append(t.start4, uint32(first.lo))
-	} else {
-		t.start6.append(first)
-	}
-	t.bits = append(t.bits, uint8(prefixBits))
-	t.class = append(t.class, class)
 }
 
 // indexOf builds a search index over n sorted blocks. Entry v is the position of the first block

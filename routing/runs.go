@@ -20,12 +20,9 @@ type Run struct {
 // The iterators yield the ranges in batches, and must be sorted by address. Addresses before the
 // first range get class 0, the class of unknown clients.
 //
-// It is several times faster than NewClientTable for the millions of blocks in a city-level
-// geolocation database. It iterates over the ranges twice, and retains the classes slice.
+// A city-level geolocation database has millions of blocks, so it iterates over the ranges twice
+// to allocate the exact size. The table retains the classes slice.
 func NewClientTableFromRuns(ipv4, ipv6 iter.Seq[[]Run], classes []ClassInfo) (*ClientTable, error) {
-	if err := checkClassCount(len(classes)); err != nil {
-		return nil, err
-	}
 	count4, _, err := countBlocks(ipv4, 32, len(classes))
 	if err != nil {
 		return nil, err
@@ -34,7 +31,7 @@ func NewClientTableFromRuns(ipv4, ipv6 iter.Seq[[]Run], classes []ClassInfo) (*C
 	if err != nil {
 		return nil, err
 	}
-	t, err := (&clientTableSize{count4, count6, long}).table(classes)
+	t, err := emptyClientTable(classes, count4, count6, long)
 	if err != nil {
 		return nil, err
 	}
