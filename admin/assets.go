@@ -5,7 +5,6 @@ import (
 	"compress/gzip"
 	"crypto/sha256"
 	"fmt"
-	"io/fs"
 	"net/http"
 	"path"
 	"slices"
@@ -30,27 +29,21 @@ type file struct {
 	packed func() []byte // gzip-compressed on first request
 }
 
-// newFiles reads the scripts, styles and images in a directory.
-func newFiles(from fs.FS, dir string) (files, error) {
+// embeddedFiles returns the scripts, styles and images in assets. Reading embedded files cannot fail.
+func embeddedFiles() files {
 	kinds := map[string]string{".js": "text/javascript; charset=utf-8", ".css": "text/css; charset=utf-8", ".svg": "image/svg+xml"}
-	entries, err := fs.ReadDir(from, dir)
-	if err != nil {
-		return nil, err
-	}
+	entries, _ := assets.ReadDir("assets")
 	out := files{}
 	for _, e := range entries {
 		kind, served := kinds[path.Ext(e.Name())]
 		if !served {
 			continue
 		}
-		plain, err := fs.ReadFile(from, path.Join(dir, e.Name()))
-		if err != nil {
-			return nil, err
-		}
+		plain, _ := assets.ReadFile("assets/" + e.Name())
 		packed := sync.OnceValue(func() []byte { return gzipped(plain) })
 		out[e.Name()] = file{kind: kind, tag: fmt.Sprintf("%x", sha256.Sum256(plain))[:16], plain: plain, packed: packed}
 	}
-	return out, nil
+	return out
 }
 
 func gzipped(plain []byte) []byte {

@@ -40,20 +40,10 @@ type AuditOptions struct {
 	Dir      string       // created with mode 0700 if missing; must not be writable by others
 	Node     string       // name of the node, written into each entry
 	FileSize int64        // size in bytes at which the log is rotated; default 16 MiB
-	Files    int          // number of files to retain; default 64
+	Files    int          // number of files to retain, at least 2; default 64
 	Logger   *slog.Logger // if set, also receives each entry, so that a log collector has a copy
 
 	create func(path string) (auditWriter, error) // replaces createAudit in tests
-}
-
-func (o AuditOptions) validate() error {
-	switch {
-	case o.Dir == "":
-		return errors.New("audit log: a directory is required")
-	case o.FileSize < 0 || o.Files < 0 || o.Files == 1:
-		return fmt.Errorf("audit log of %d files of %d bytes: must have at least 2 files, or 0 for the default", o.Files, o.FileSize)
-	}
-	return nil
 }
 
 func (o AuditOptions) withDefaults() AuditOptions {
@@ -104,9 +94,6 @@ type auditLoss struct {
 // OpenAudit opens or creates the log in a directory. It drops a partial line left by a
 // killed process, and records an entry if the end of the log is missing.
 func OpenAudit(o AuditOptions) (*AuditLog, error) {
-	if err := o.validate(); err != nil {
-		return nil, err
-	}
 	l := &AuditLog{o: o.withDefaults()}
 	if err := os.MkdirAll(o.Dir, 0o700); err != nil {
 		return nil, fmt.Errorf("creating the audit log directory: %w", err)

@@ -32,7 +32,7 @@ func NewHandler(s Sources) (http.Handler, error) {
 	closing := make(chan struct{})
 	close(closing)
 	o := Options{Gatherer: registry, Sources: s}.withDefaults()
-	return newHandler(o, m, closing, newGate(o, nil))
+	return newHandler(o, m, closing, newGate(o, nil)), nil
 }
 
 // WithCaller returns a copy of a request that has arrived from the given address.

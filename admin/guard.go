@@ -205,7 +205,7 @@ func (g *guard) limitChanges(w http.ResponseWriter, r *http.Request) (passes boo
 func (g *guard) checkHost(w http.ResponseWriter, r *http.Request) (passes bool) {
 	c, p := callerOf(r.Context()), visitOf(r.Context()).principal
 	trusting := !c.socket && !c.beyond && (p.Role == "" || p.Name == loopbackName)
-	if trusting && !isLoopback(hostOnly(r.Host)) && !g.isProxiedDashboard(r) {
+	if trusting && !api.IsLoopback(hostOnly(r.Host)) && !g.isProxiedDashboard(r) {
 		visitOf(r.Context()).refused = api.Misdirected
 		return g.refuse(w, api.Misdirected, fmt.Sprintf("host %q: must be a loopback address or localhost", shown(r.Host)))
 	}

@@ -100,8 +100,8 @@ type proofInput struct {
 func (g *gate) ownHost(r *http.Request) string {
 	c, host := callerOf(r.Context()), hostOnly(r.Host)
 	own := g.listedOrigin(r) != ""
-	if isLoopback(host) {
-		direct := isLoopback(c.remote) && r.Header.Get("X-Forwarded-For")+r.Header.Get("Forwarded") == ""
+	if api.IsLoopback(host) {
+		direct := api.IsLoopback(c.remote) && r.Header.Get("X-Forwarded-For")+r.Header.Get("Forwarded") == ""
 		local, _ := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr)
 		listens := local != nil && (r.Host == local.String() || r.Host == "localhost:"+strconv.Itoa(local.Port))
 		own = c.socket || direct && (own || listens)
@@ -117,7 +117,7 @@ func (g *gate) ownHost(r *http.Request) string {
 
 func checkLoopbackRedirect(uri string) error {
 	u, err := url.Parse(uri)
-	if uri != "" && (err != nil || u.Scheme != "http" || u.User != nil || !isLoopback(u.Hostname())) {
+	if uri != "" && (err != nil || u.Scheme != "http" || u.User != nil || !api.IsLoopback(u.Hostname())) {
 		return api.Errorf(api.Invalid, "redirectUri %q leads to another site; it must be an http URL on loopback", shown(uri))
 	}
 	return nil

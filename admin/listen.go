@@ -5,9 +5,10 @@ import (
 	"fmt"
 	"io/fs"
 	"net"
-	"net/netip"
 	"os"
 	"time"
+
+	"meridian/admin/api"
 )
 
 // listenTCP binds o.Listen and reports whether it is a non-loopback address. Such an
@@ -17,7 +18,7 @@ func listenTCP(o Options) (l net.Listener, beyond bool, err error) {
 	if err != nil {
 		return nil, false, fmt.Errorf("admin listen address %q: must be host:port: %w", o.Listen, err)
 	}
-	if err := o.beyondLoopback(); err != nil && !isLoopback(host) {
+	if err := o.beyondLoopback(); err != nil && !api.IsLoopback(host) {
 		return nil, false, err
 	}
 	if l, err = o.Bind(o.Listen, func() (net.Listener, error) { return net.Listen("tcp", o.Listen) }); err != nil {
@@ -30,19 +31,6 @@ func listenTCP(o Options) (l net.Listener, beyond bool, err error) {
 		return nil, false, fmt.Errorf("%w; it resolves to %v", err, l.Addr())
 	}
 	return l, beyond, nil
-}
-
-// isLoopback reports whether host is localhost or a loopback address, with or
-// without brackets.
-func isLoopback(host string) bool {
-	if host == "localhost" {
-		return true
-	}
-	if n := len(host); n > 2 && host[0] == '[' && host[n-1] == ']' {
-		host = host[1 : n-1]
-	}
-	a, err := netip.ParseAddr(host)
-	return err == nil && a.Unmap().IsLoopback()
 }
 
 // maxSocketPath is the longest socket path that all supported kernels accept, minus the

@@ -226,18 +226,14 @@ func (r *routes) patient(ctx context.Context, timeout string) (context.Context, 
 		_ = c.SetWriteDeadline(time.Now().Add(total + r.limits.Write))
 	}
 	ctx, cancel := context.WithTimeout(ctx, total)
-	var watch sync.WaitGroup
-	watch.Go(func() {
+	go func() {
 		select {
 		case <-r.closing:
 			cancel()
 		case <-ctx.Done():
 		}
-	})
-	return ctx, func() {
-		cancel()
-		watch.Wait()
-	}
+	}()
+	return ctx, cancel
 }
 
 // controlKey is the context key for the connection's controller.

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"embed"
-	"fmt"
 	"html/template"
 	"log/slog"
 	"net/http"
@@ -36,22 +35,15 @@ type page struct {
 }
 
 // addPage registers the page on the mux.
-func addPage(r *routes, g *gate, mux *http.ServeMux) error {
-	t, err := template.New("").ParseFS(assets, "assets/*.html")
-	if err != nil {
-		return fmt.Errorf("reading the dashboard's templates: %w", err)
-	}
-	p := &page{routes: r, gate: g, templates: t, log: r.log}
-	if p.files, err = newFiles(assets, "assets"); err != nil {
-		return fmt.Errorf("reading the dashboard's files: %w", err)
-	}
+func addPage(r *routes, g *gate, mux *http.ServeMux) {
+	templates := template.Must(template.ParseFS(assets, "assets/*.html"))
+	p := &page{routes: r, gate: g, templates: templates, files: embeddedFiles(), log: r.log}
 	mux.Handle("GET /{$}", permit(open, "getPage", http.HandlerFunc(p.show)))
 	mux.Handle("GET "+assetsPath+"{file}", permit(open, "getAsset", p.files))
 	mux.Handle("GET "+loginPath, permit(open, "getPage", http.HandlerFunc(p.show)))
 	mux.Handle("POST "+loginPath, permit(open, "login", http.HandlerFunc(p.login)))
 	mux.Handle("POST "+logoutPath, permit(open, "logout", http.HandlerFunc(p.logout)))
 	p.addSignIn(mux)
-	return nil
 }
 
 // pageView is the data of the page's frame.

@@ -45,7 +45,7 @@ type routes struct {
 }
 
 // newHandler builds everything between a listener and the sources.
-func newHandler(o Options, m *metrics, closing <-chan struct{}, gate *gate) (http.Handler, error) {
+func newHandler(o Options, m *metrics, closing <-chan struct{}, gate *gate) http.Handler {
 	mux := http.NewServeMux()
 	r := newRoutes(o, m, closing, mux)
 	openAPI := sync.OnceValues(func() ([]byte, error) { return json.Marshal(r.huma.OpenAPI()) }) // built lazily because it is rarely requested
@@ -60,15 +60,13 @@ func newHandler(o Options, m *metrics, closing <-chan struct{}, gate *gate) (htt
 		_, _ = w.Write(document) // fails only if the client has disconnected
 	})))
 	mux.Handle("GET /metrics", unrestricted(metricsHandler(o)))
-	if err := addPage(r, gate, mux); err != nil {
-		return nil, err
-	}
+	addPage(r, gate, mux)
 	mux.HandleFunc("/", noRoute(mux))
 	g := &guard{
 		limits: o.Limits, large: r.large, metrics: m, log: o.Logger, slots: newSlots(o.Limits.Requests, "concurrent requests"),
 		gate: gate, trail: r.trail, rates: newRates(float64(o.Limits.Changes), o.Limits.ChangeBurst), resumed: o.Resumed,
 	}
-	return g.wrap(mux), nil
+	return g.wrap(mux)
 }
 
 func metricsHandler(o Options) http.Handler {

@@ -126,10 +126,7 @@ func New(o Options) (*Server, error) {
 		return nil, err
 	}
 	closing := make(chan struct{})
-	handler, err := newHandler(o, m, closing, newGate(o, certificates))
-	if err != nil {
-		return nil, err
-	}
+	handler := newHandler(o, m, closing, newGate(o, certificates))
 	s := &Server{log: o.Logger, closing: closing, http: newHTTP(o, handler)}
 	if err := s.bind(o, certificates); err != nil {
 		return nil, errors.Join(err, s.Shutdown(context.Background()))

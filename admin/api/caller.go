@@ -1,6 +1,9 @@
 package api
 
-import "strings"
+import (
+	"net/netip"
+	"strings"
+)
 
 // SudoUserHeader names the user who ran sudo. It applies only on the Unix socket.
 const SudoUserHeader = "Meridian-Sudo-User"
@@ -18,4 +21,10 @@ func DescribeCaller(name string) string {
 	default:
 		return "local user " + uid
 	}
+}
+
+// IsLoopback reports whether a host, without brackets or a port, is localhost or a loopback address.
+func IsLoopback(host string) bool {
+	a, err := netip.ParseAddr(host)
+	return host == "localhost" || err == nil && a.Unmap().IsLoopback()
 }

@@ -12,7 +12,6 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptrace"
-	"net/netip"
 	"net/url"
 	"os"
 	"strings"
@@ -42,7 +41,7 @@ func parseServer(name string, o Options, secure *tls.Config) (*server, error) {
 	if err != nil {
 		return nil, fmt.Errorf("invalid server %q: %w", name, err)
 	}
-	if o.Token != "" && u.Scheme == "http" && !isLoopback(u.Hostname()) {
+	if o.Token != "" && u.Scheme == "http" && !api.IsLoopback(u.Hostname()) {
 		return nil, fmt.Errorf("refusing to send a token to %q over plain HTTP; use https://, a loopback address or a Unix socket", name)
 	}
 	network := "tcp"
@@ -77,15 +76,6 @@ func parseURL(s string) (u *url.URL, socket string, err error) {
 		}
 	}
 	return nil, "", errors.New("must be http://host:port, https://host:port, host:port or unix:///path")
-}
-
-// isLoopback reports whether a host is this machine.
-func isLoopback(host string) bool {
-	if host == "localhost" {
-		return true
-	}
-	a, err := netip.ParseAddr(host)
-	return err == nil && a.Unmap().IsLoopback()
 }
 
 // noRedirects stops the HTTP client from following redirects, which the API never
