@@ -46,7 +46,7 @@ require (
 	golang.org/x/sync v0.24.0 // errgroup, for goroutines that are cancelled together
 	golang.org/x/sys v0.49.0 // socket options, file locks
 	golang.org/x/text v0.43.0 // text encodings, Unicode normalization and character widths
-	golang.org/x/time v0.16.0 // the rate limits of the admin API
+	golang.org/x/time v0.16.0 // the rate limits of the admin API and of zone compare
 	google.golang.org/grpc v1.85.0 // tests: a standard gRPC client and server, and the interoperability test cases
 	google.golang.org/protobuf v1.36.12 // the wire format of gRPC health check messages and of the query log
 	k8s.io/client-go v0.37.2 // loads Kubernetes credentials, and runs credential plugins

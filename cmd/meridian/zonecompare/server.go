@@ -7,13 +7,12 @@ import (
 	"net"
 	"net/netip"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/miekg/dns"
+	"golang.org/x/time/rate"
 
-	"meridian/internal/backoff"
 	"meridian/internal/network/dnswire"
 )
 
@@ -29,24 +28,22 @@ type Server struct {
 	Serial  uint32
 
 	origin   dnswire.Name
-	interval time.Duration // between queries
-	noSubnet bool          // the server rejects queries with a client subnet
+	limiter  *rate.Limiter
+	noSubnet bool // the server rejects queries with a client subnet
 	queries  atomic.Int64
-
-	mu   sync.Mutex
-	next time.Time // earliest time of the next query
 }
 
-// Connect returns the first address of host that serves a zone. host may have a port. rate is the
+// Connect returns the first address of host that serves a zone. host may have a port. perSecond is the
 // maximum number of queries per second, and must be positive.
-func Connect(ctx context.Context, host string, origin dnswire.Name, rate int) (*Server, error) {
+func Connect(ctx context.Context, host string, origin dnswire.Name, perSecond int) (*Server, error) {
 	name, port, err := net.SplitHostPort(host)
 	if err != nil {
 		name, port = strings.Trim(host, "[]"), "53"
 	}
 	addresses, err := net.DefaultResolver.LookupHost(ctx, name)
 	for _, address := range addresses {
-		s := &Server{Address: net.JoinHostPort(address, port), origin: origin, interval: time.Second / time.Duration(rate)}
+		limiter := rate.NewLimiter(rate.Limit(perSecond), 1)
+		s := &Server{Address: net.JoinHostPort(address, port), origin: origin, limiter: limiter}
 		if err = s.readSerial(ctx); err == nil {
 			_, err = s.ask(ctx, origin, dns.TypeSOA, worldClients()[0].subnet(0))
 			s.noSubnet = err != nil
@@ -87,7 +84,7 @@ func (s *Server) ask(ctx context.Context, name dnswire.Name, rrtype uint16, subn
 }
 
 func (s *Server) exchange(ctx context.Context, network string, query *dns.Msg) (*dns.Msg, error) {
-	if err := s.wait(ctx); err != nil {
+	if err := s.limiter.Wait(ctx); err != nil {
 		return nil, err
 	}
 	s.queries.Add(1)
@@ -105,15 +102,4 @@ func (s *Server) exchange(ctx context.Context, network string, query *dns.Msg) (
 		return s.exchange(ctx, "tcp", query)
 	}
 	return nil, errors.New("the answer is truncated over TCP")
-}
-
-// wait enforces the rate limit.
-func (s *Server) wait(ctx context.Context) error {
-	s.mu.Lock()
-	now := time.Now()
-	delay := max(s.next.Sub(now), 0)
-	s.next = now.Add(delay + s.interval)
-	s.mu.Unlock()
-	backoff.Sleep(ctx.Done(), delay)
-	return ctx.Err()
 }
