@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"slices"
 )
 
 // Table is a JSON object whose members keep their order.
@@ -37,13 +38,7 @@ func (t Table) Text(key string) string { return Text(t.Get(key)) }
 
 // Without returns the table without a member.
 func (t Table) Without(key string) Table {
-	out := make(Table, 0, len(t))
-	for _, m := range t {
-		if m.Key != key {
-			out = append(out, m)
-		}
-	}
-	return out
+	return slices.DeleteFunc(slices.Clone(t), func(m Member) bool { return m.Key == key })
 }
 
 // MarshalJSON implements json.Marshaler.

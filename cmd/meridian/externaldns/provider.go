@@ -15,6 +15,7 @@ import (
 	"meridian/admin/api"
 	"meridian/admin/client"
 	"meridian/configs"
+	"meridian/internal/backoff"
 	"meridian/routing"
 )
 
@@ -159,10 +160,8 @@ func (p *Provider) apply(ctx context.Context, c *changes) error {
 		if kind := client.KindOf(err); kind != api.Precondition && kind != api.TooMany {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if !backoff.Sleep(ctx.Done(), 250*time.Millisecond) {
 			return err
-		case <-time.After(250 * time.Millisecond):
 		}
 	}
 }
