@@ -29,10 +29,7 @@ type Curves struct {
 // Share returns a location's fraction of the total count in one time interval. The arguments are
 // indexes into c.Locations and c.At. ok is false if the total is zero.
 func (c Curves) Share(location, step int) (share float64, ok bool) {
-	if c.Totals[step] == 0 {
-		return 0, false
-	}
-	return float64(c.Counts[location][step]) / float64(c.Totals[step]), true
+	return Part{N: c.Counts[location][step], Of: c.Totals[step]}.Share()
 }
 
 // counter extracts per-location counts from a sample.
@@ -63,7 +60,8 @@ func (t *Timeline) curves(decided Moment, of counter, how string) Curves {
 	counts := map[routing.LocationName][]uint64{}
 	for n := 0; edge < to; n++ {
 		for name, v := range t.sumBetween(edge, edge+step, of) {
-			counts[name] = padded(counts[name], n, v)
+			skipped := make([]uint64, n-len(counts[name])) // the steps in which it had no count
+			counts[name] = append(append(counts[name], skipped...), v)
 		}
 		edge += step
 		c.At = append(c.At, edge.Since(origin))
@@ -90,14 +88,6 @@ func (c *Curves) fill(counts map[routing.LocationName][]uint64) {
 			c.Totals[i] += v
 		}
 	}
-}
-
-// padded pads row with zeros to length n and appends v.
-func padded(row []uint64, n int, v uint64) []uint64 {
-	for len(row) < n {
-		row = append(row, 0)
-	}
-	return append(row, v)
 }
 
 // sumBetween sums the counts of all nodes in (from, to].

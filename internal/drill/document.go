@@ -95,10 +95,7 @@ var reportTemplate string
 
 // html returns the report as a self-contained page without scripts or external resources.
 func (d document) html() ([]byte, error) {
-	t, err := template.New("report").Parse(reportTemplate)
-	if err != nil {
-		return nil, fmt.Errorf("reading report template: %w", err)
-	}
+	t := template.Must(template.New("report").Parse(reportTemplate))
 	var b bytes.Buffer
 	if err := t.Execute(&b, d); err != nil {
 		return nil, fmt.Errorf("writing report: %w", err)
@@ -163,15 +160,7 @@ func escapeMarkdown(s string) string {
 		}
 		b.WriteRune(r)
 	}
-	out := b.String()
-	for _, link := range []string{"://", "www.", "WWW."} {
-		cut := len(link) - 1
-		if link == "://" {
-			cut = 0
-		}
-		out = strings.ReplaceAll(out, link, link[:cut]+"\\"+link[cut:])
-	}
-	return out
+	return strings.NewReplacer("://", `\://`, "www.", `www\.`, "WWW.", `WWW\.`).Replace(b.String())
 }
 
 // sparklineWidth is the width of a Markdown plot, in characters.

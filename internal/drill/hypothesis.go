@@ -1,6 +1,7 @@
 package drill
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 )
@@ -105,10 +106,8 @@ func (r *Report) requireFullDuration(c Clause) Clause {
 	if c.Verdict != Met || r.Outcome.State == Ended && r.Outcome.Cause == Expired {
 		return c
 	}
-	c.Verdict, c.Why = NotMeasurable, "within the limit so far, but the drill has not run for its full duration: "+string(r.Outcome.State)
-	if r.Outcome.Cause != "" {
-		c.Why = "within the limit so far, but the drill has not run for its full duration: " + string(r.Outcome.Cause)
-	}
+	why := cmp.Or(string(r.Outcome.Cause), string(r.Outcome.State))
+	c.Verdict, c.Why = NotMeasurable, "within the limit so far, but the drill has not run for its full duration: "+why
 	return c
 }
 

@@ -12,7 +12,7 @@ type metrics struct {
 	aborts   prometheus.Counter
 }
 
-// newMetrics registers the metrics; a nil registerer is allowed.
+// newMetrics registers the metrics.
 func newMetrics(r prometheus.Registerer) (*metrics, error) {
 	m := &metrics{
 		watched: prometheus.NewGauge(prometheus.GaugeOpts{
@@ -24,9 +24,6 @@ func newMetrics(r prometheus.Registerer) (*metrics, error) {
 		aborts: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "meridian_drill_signal_aborts_total", Help: "Number of drills that this node saw aborted by a signal.",
 		}),
-	}
-	if r == nil {
-		return m, nil
 	}
 	for _, c := range []prometheus.Collector{m.watched, m.readings, m.aborts} {
 		if err := r.Register(c); err != nil {

@@ -22,7 +22,7 @@ func (r *Report) moments(t *Timeline) {
 	s, ok = t.earliestOfLast(Lifted)
 	r.FirstRestored = at(s, ok, "when the first node restored normal routing", "no node recorded this event")
 	s, ok = t.latest(Lifted)
-	r.LastRestored = at(s, ok && t.allLifted(), "when the last node restored normal routing", cmp.Or(t.stillApplied(), "no node recorded this event"))
+	r.LastRestored = at(s, ok && t.stillApplied() == "", "when the last node restored normal routing", cmp.Or(t.stillApplied(), "no node recorded this event"))
 }
 
 func (t *Timeline) decided() Moment {
@@ -105,8 +105,6 @@ func (l NodeLog) lastAnswerWithLocation(spec Spec, sp span) (at Stamp, found boo
 	}
 	return at, found
 }
-
-func (t *Timeline) allLifted() bool { return t.stillApplied() == "" }
 
 // stillApplied returns a message naming a node that applied the drill but has not recorded its end,
 // or "" if there is none.

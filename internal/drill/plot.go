@@ -199,15 +199,12 @@ func (p *plot) Draw(n int) drawing {
 
 // summary describes the beginning and the end of each line.
 func (p *plot) summary() string {
-	out := ""
-	for i, l := range p.Lines {
-		if i > 0 {
-			out += "; "
-		}
+	var parts []string
+	for _, l := range p.Lines {
 		first, last := l.ends()
-		out += l.Name + " from " + first.share() + " to " + last.share()
+		parts = append(parts, l.Name+" from "+first.share()+" to "+last.share())
 	}
-	return out + "."
+	return strings.Join(parts, "; ") + "."
 }
 
 // ends returns the first and the last known point.

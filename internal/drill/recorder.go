@@ -289,7 +289,7 @@ type accumulator struct {
 	last Counts
 	// late and latency hold the previous bucket counts of the two histograms, or nil if there are
 	// none yet.
-	late, latency *[]uint64
+	late, latency []uint64
 	// sum holds the accumulated totals.
 	sum Sample
 }
@@ -328,24 +328,21 @@ func (t *accumulator) addCounters(c Counts) {
 }
 
 // addHistogram returns sum plus the increase of h since *last, and updates *last.
-func (t *accumulator) addHistogram(last **[]uint64, sum []uint64, h Histogram) []uint64 {
+func (t *accumulator) addHistogram(last *[]uint64, sum []uint64, h Histogram) []uint64 {
 	if !h.usable() {
 		return sum
 	}
 	before, counts := *last, slices.Clone(h.Counts)
-	*last = &counts
-	switch {
-	case before == nil && !t.restarted:
+	*last = counts
+	if before == nil && !t.restarted {
 		return sum
-	case before == nil:
-		before = &[]uint64{}
 	}
 	out := make([]uint64, len(counts))
 	copy(out, sum)
 	for i, n := range counts {
 		var b uint64
-		if i < len(*before) {
-			b = (*before)[i]
+		if i < len(before) {
+			b = before[i]
 		}
 		out[i] += increase(b, n)
 	}
@@ -377,9 +374,8 @@ type Baseline struct {
 	// Length is the number of counter snapshots to keep. It defaults to baselineLength.
 	Length int
 
-	mu   sync.Mutex
-	ring []timedCounts
-	next int
+	mu     sync.Mutex
+	recent []timedCounts // oldest first
 }
 
 // timedCounts is a snapshot of the counters. Its time includes a monotonic clock reading.
@@ -392,13 +388,10 @@ type timedCounts struct {
 func (b *Baseline) Add(now time.Time, c Counts) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	r := timedCounts{at: now, counts: c.clone()}
-	if len(b.ring) < cmp.Or(b.Length, baselineLength) {
-		b.ring = append(b.ring, r)
-		return
+	if len(b.recent) == cmp.Or(b.Length, baselineLength) {
+		b.recent = slices.Delete(b.recent, 0, 1)
 	}
-	b.ring[b.next] = r
-	b.next = (b.next + 1) % len(b.ring)
+	b.recent = append(b.recent, timedCounts{at: now, counts: c.clone()})
 }
 
 // readings returns the stored counter snapshots, oldest first. b may be nil.
@@ -408,5 +401,5 @@ func (b *Baseline) readings() []timedCounts {
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return append(append([]timedCounts(nil), b.ring[b.next:]...), b.ring[:b.next]...)
+	return slices.Clone(b.recent)
 }

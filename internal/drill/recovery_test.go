@@ -257,7 +257,11 @@ func TestResultsAreBoundedAndSurviveRestart(t *testing.T) {
 			now = now.Add(time.Second)
 			r.SampleResults(&Spec{}, now, map[routing.ProfileName]Counts{"shop": {Arrivals: n}})
 		}
-		log, err := DecodeLog(encoded(r.Log().shifted(-5)))
+		data, err := r.Log().shifted(-5).Encode()
+		if err != nil {
+			t.Fatal(err)
+		}
+		log, err := DecodeLog(data)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math"
 	"strconv"
 	"strings"
 	"time"
@@ -239,14 +238,9 @@ func (p *problems) duration(field string, d, low, high time.Duration) {
 
 // number checks low ≤ *v ≤ high if v is not nil.
 func (p *problems) number(field string, v *float64, low, high float64) {
-	p.add(v != nil && !(*v >= low && *v <= high), "%s: %v must be between %v and %v", field, value(v), low, high)
-}
-
-func value(v *float64) float64 {
-	if v == nil {
-		return math.NaN()
+	if v != nil {
+		p.add(!(*v >= low && *v <= high), "%s: %v must be between %v and %v", field, *v, low, high)
 	}
-	return *v
 }
 
 // label checks for 1 to 63 lower case letters, digits and hyphens.

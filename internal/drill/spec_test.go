@@ -1,6 +1,7 @@
 package drill
 
 import (
+	"math"
 	"strings"
 	"testing"
 	"time"
@@ -118,7 +119,7 @@ func TestSignalBounds(t *testing.T) {
 	}
 }
 
-func nan() float64 { return value(nil) }
+func nan() float64 { return math.NaN() }
 
 func FuzzSpec(f *testing.F) {
 	data, err := exampleSpec().Encode()

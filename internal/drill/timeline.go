@@ -3,7 +3,6 @@ package drill
 import (
 	"bytes"
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -98,16 +97,9 @@ func supersedes(a, b NodeLog) bool {
 	); c != 0 {
 		return c > 0
 	}
-	return bytes.Compare(encoded(a), encoded(b)) > 0
-}
-
-// encoded returns the log as JSON. Encoding cannot fail for a valid log.
-func encoded(l NodeLog) []byte {
-	data, err := json.Marshal(l)
-	if err != nil {
-		return nil
-	}
-	return data
+	x, _ := a.Encode() // validated logs always encode
+	y, _ := b.Encode()
+	return bytes.Compare(x, y) > 0
 }
 
 // shifted returns the log with an offset added to every timestamp.

@@ -22,7 +22,7 @@ type WatcherOptions struct {
 	// Watcher.
 	Read       func(drill string, reading Reading)
 	Logger     *slog.Logger
-	Registerer prometheus.Registerer // nil disables metrics
+	Registerer prometheus.Registerer
 }
 
 func (o WatcherOptions) validate() error {
