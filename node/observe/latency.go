@@ -30,7 +30,7 @@ func newSamples(b *base.Stage, st *state.Stage) *latency.Collector {
 }
 
 // newBeacon creates the beacon, which the gateway and the name server share.
-func newBeacon(b *base.Stage, st *state.Stage, samples *latency.Collector) (*beacon.Beacon, error) {
+func newBeacon(b *base.Stage, st *state.Stage, samples *latency.Collector) *beacon.Beacon {
 	o := beacon.Options{
 		Location: b.Config.Location, Gateways: b.Members.RegisteredGateways, Resolver: samples.RecordResolver,
 	}
@@ -38,9 +38,9 @@ func newBeacon(b *base.Stage, st *state.Stage, samples *latency.Collector) (*bea
 		// If the file is unreadable, the cluster reports that, and other name servers ignore this node's tokens.
 		o.Keys, _ = nodefile.ReadGossipKeys(c.KeyFile)
 	}
-	out, err := beacon.New(o)
+	out := beacon.New(o)
 	st.OnSnapshot.Add(func(_, next *snapshot.Live) { out.Follow(next) })
-	return out, err
+	return out
 }
 
 func newLatency(b *base.Stage, st *state.Stage, samples *latency.Collector) (*latency.Service, error) {

@@ -61,11 +61,11 @@ func New(b *base.Stage, st *state.Stage, d *declare.Stage, fb Feedback) (*Stage,
 	loads, loadErr := newLoad(b, st, fb)
 	samples := newSamples(b, st)
 	learned, latencyErr := newLatency(b, st, samples)
-	browsers, beaconErr := newBeacon(b, st, samples)
+	browsers := newBeacon(b, st, samples)
 	return &Stage{
 		Hooks: hooks, Arrivals: Arrivals{fb}, Observer: probes, Names: names, Reach: newReach(b, st, names),
 		Readiness: ready, Load: loads, Samples: samples, Latency: learned, Beacon: browsers, log: b.Log,
-	}, errors.Join(loadErr, latencyErr, beaconErr)
+	}, errors.Join(loadErr, latencyErr)
 }
 
 func newObserver(b *base.Stage, st *state.Stage, fb Feedback, ready *readiness.Tracker, h *Hooks) *observer.Observer {

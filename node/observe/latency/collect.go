@@ -55,17 +55,14 @@ func (s *Service) serveTake(_ context.Context, _ cluster.NodeID, body []byte) ([
 		return nil, err
 	}
 	version, batch := s.take(request.Version)
-	return encodeBatch(takeHeader{Version: version, Clock: s.o.Now()}, batch)
+	return encodeBatch(takeHeader{Version: version, Clock: s.o.Now()}, batch), nil
 }
 
 // ask takes the samples of another node.
 func (s *Service) ask(ctx context.Context, node Node) reply {
 	ctx, cancel := context.WithTimeout(ctx, takeTimeout)
 	defer cancel()
-	body, err := encodeMessage(takeHeader{Version: s.version()}, nil)
-	if err == nil {
-		body, err = callTake.Call(ctx, s.o.Cluster.Call, node.ID, body)
-	}
+	body, err := callTake.Call(ctx, s.o.Cluster.Call, node.ID, encodeMessage(takeHeader{Version: s.version()}, nil))
 	if err != nil {
 		return reply{node: node, err: err}
 	}
@@ -138,12 +135,10 @@ func clockOffset(replies []reply) time.Duration {
 }
 
 // encodeBatch returns a message with samples. An empty batch has no payload.
-func encodeBatch(header any, batch *rtt.Batch) (message []byte, err error) {
+func encodeBatch(header any, batch *rtt.Batch) []byte {
 	var payload []byte
 	if batch.Len() > 0 {
-		if payload, err = batch.MarshalBinary(); err != nil {
-			return nil, fmt.Errorf("encoding samples: %w", err)
-		}
+		payload, _ = batch.MarshalBinary() // it cannot fail
 	}
 	return encodeMessage(header, payload)
 }

@@ -77,11 +77,8 @@ func (s *Service) deliver(ctx context.Context, batch *rtt.Batch) (Node, error) {
 	case learner.ID == s.o.Self:
 		return learner, s.submit(ctx, batch)
 	}
-	body, err := encodeBatch(postHeader{Version: s.version()}, batch)
+	body, err := callPost.Call(ctx, s.o.Cluster.Call, learner.ID, encodeBatch(postHeader{Version: s.version()}, batch))
 	if err != nil {
-		return learner, err
-	}
-	if body, err = callPost.Call(ctx, s.o.Cluster.Call, learner.ID, body); err != nil {
 		return learner, err
 	}
 	var result postHeader
@@ -110,7 +107,7 @@ func (s *Service) servePost(ctx context.Context, _ cluster.NodeID, body []byte) 
 	if err != nil && !errors.Is(err, errNotReady) {
 		return nil, err
 	}
-	return encodeMessage(postHeader{Version: s.version(), Accepted: err == nil}, nil)
+	return encodeMessage(postHeader{Version: s.version(), Accepted: err == nil}, nil), nil
 }
 
 // submit passes a batch to this node's learner, and waits for the result.

@@ -31,19 +31,15 @@ type snapshotHeader struct {
 }
 
 // newSnapshot encodes a table, and fills in the hash and size of its version.
-func newSnapshot(h snapshotHeader, table *rtt.Table) (s *snapshot, err error) {
-	s = &snapshot{snapshotHeader: h}
+func newSnapshot(h snapshotHeader, table *rtt.Table) (*snapshot, error) {
+	s := &snapshot{snapshotHeader: h}
 	var payload []byte
 	if table.Len() > 0 {
-		if payload, err = table.MarshalBinary(); err != nil {
-			return nil, fmt.Errorf("encoding the table: %w", err)
-		}
+		payload, _ = table.MarshalBinary() // it cannot fail
 		s.table = table
 	}
 	s.Version.Hash, s.Version.Size = hashOf(payload), len(payload)
-	if s.encoded, err = encodeMessage(s.snapshotHeader, payload); err != nil {
-		return nil, err
-	}
+	s.encoded = encodeMessage(s.snapshotHeader, payload)
 	if len(s.encoded) > cluster.MaxBody {
 		return nil, fmt.Errorf("the table has %d bytes, but at most %d can be sent to other nodes", len(s.encoded), cluster.MaxBody)
 	}
@@ -87,12 +83,9 @@ func hashOf(payload []byte) string {
 
 // encodeMessage returns a header as one line of JSON, followed by a binary payload.
 // The state file and all calls have this form.
-func encodeMessage(header any, payload []byte) ([]byte, error) {
-	line, err := json.Marshal(header)
-	if err != nil {
-		return nil, fmt.Errorf("encoding the header: %w", err)
-	}
-	return append(append(line, '\n'), payload...), nil
+func encodeMessage(header any, payload []byte) []byte {
+	line, _ := json.Marshal(header) // headers have only strings, numbers and times that were read from a clock
+	return append(append(line, '\n'), payload...)
 }
 
 // decodeMessage reads the header of a message and returns its payload.

@@ -37,8 +37,7 @@ func (g *gauge) read(now time.Time, c stats.Counts) map[string]float64 {
 	put(autoscale.Capacity, max(cpu, memory, connections), true)
 	latency, latencyKnown := g.latency95(c)
 	put(autoscale.Latency95, latency, latencyKnown)
-	queue, queueKnown := runnableGoroutines()
-	put(autoscale.QueueLength, queue, queueKnown)
+	put(autoscale.QueueLength, runnableGoroutines(), true)
 	if first {
 		return nil
 	}
@@ -56,11 +55,8 @@ func (g *gauge) latency95(c stats.Counts) (ms float64, known bool) {
 
 // runnableGoroutines returns the number of goroutines that are waiting for a processor.
 // It approximates the number of queued requests, because each request has a goroutine.
-func runnableGoroutines() (n float64, known bool) {
+func runnableGoroutines() float64 {
 	sample := []metrics.Sample{{Name: "/sched/goroutines/runnable:goroutines"}}
 	metrics.Read(sample)
-	if sample[0].Value.Kind() != metrics.KindUint64 {
-		return 0, false
-	}
-	return float64(sample[0].Value.Uint64()), true
+	return float64(sample[0].Value.Uint64())
 }

@@ -98,7 +98,7 @@ func (l *Tracker) fetch(ctx context.Context, place routing.LocationName) (err er
 func (l *Tracker) olderNodes() []members.Registration {
 	reports := l.opts.Peers.Reports()
 	nodes := slices.DeleteFunc(l.opts.Peers.Reachable(), func(r members.Registration) bool {
-		started := reports[r.ID].Started // zero if the node's version keeps no series
+		started := reports[r.ID].Started // zero if the node has not reported yet
 		return started.IsZero() || !started.Before(l.opts.Started)
 	})
 	slices.SortFunc(nodes, func(a, b members.Registration) int { return reports[a.ID].Started.Compare(reports[b.ID].Started) })

@@ -328,7 +328,7 @@ func TestRunQueue(t *testing.T) {
 		}()
 	}
 	for range 1000 {
-		if n, known := runnableGoroutines(); known && n >= 10 {
+		if runnableGoroutines() >= 10 {
 			return
 		}
 		runtime.Gosched()

@@ -77,14 +77,11 @@ func New(o Options) (*Names, error) {
 		return nil, fmt.Errorf("configuring the resolver: %w", err)
 	}
 	o.Group.OnStop("resolver", n.resolver.Shutdown)
-	if n.flat, err = n.resolver.WatchRenewals(nil, o.Publisher.UpdateAddresses); err != nil {
-		return nil, err
-	}
-	if n.probed, err = n.resolver.Watch(nil, func(dnswire.Name, resolver.Answer) {}); err != nil {
-		return nil, err
-	}
-	n.unprobed, err = n.resolver.Watch(nil, func(dnswire.Name, resolver.Answer) {})
-	return n, err
+	// A new resolver cannot fail to watch no names.
+	n.flat, _ = n.resolver.WatchRenewals(nil, o.Publisher.UpdateAddresses)
+	n.probed, _ = n.resolver.Watch(nil, func(dnswire.Name, resolver.Answer) {})
+	n.unprobed, _ = n.resolver.Watch(nil, func(dnswire.Name, resolver.Answer) {})
+	return n, nil
 }
 
 // Resolver returns the node's resolver, which probes and the delegation check also use.

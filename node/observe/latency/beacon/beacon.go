@@ -3,7 +3,6 @@ package beacon
 import (
 	_ "embed"
 	"encoding/json"
-	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
@@ -53,13 +52,7 @@ type plan struct {
 }
 
 // New returns a beacon that is disabled until Follow is called.
-func New(o Options) (*Beacon, error) {
-	t, err := newTokens(o.Keys)
-	if err != nil {
-		return nil, fmt.Errorf("creating the beacon's keys: %w", err)
-	}
-	return &Beacon{o: o, tokens: t}, nil
-}
+func New(o Options) *Beacon { return &Beacon{o: o, tokens: newTokens(o.Keys)} }
 
 // Follow updates the beacon with what is in service. The publisher calls it after
 // each publish.

@@ -55,10 +55,7 @@ func TestTargetAt(t *testing.T) {
 
 func TestScript(t *testing.T) {
 	const hostile = "\"</script>\u2028"
-	b, err := New(Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	b := New(Options{})
 	b.plan.Store(&plan{zone: "gtm.test.", ownHost: "own", targets: []target{
 		{host: hostile, port: 80},
 		{host: "secure", regional: true, tls: true, port: 443},

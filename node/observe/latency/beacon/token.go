@@ -36,24 +36,18 @@ type tokens struct {
 	encoding *base32.Encoding
 }
 
-func newTokens(clusterKeys [][]byte) (tokens, error) {
+func newTokens(clusterKeys [][]byte) tokens {
 	if len(clusterKeys) == 0 {
 		clusterKeys = [][]byte{[]byte(rand.Text())}
 	}
 	t := tokens{encoding: base32.NewEncoding("abcdefghijklmnopqrstuvwxyz234567").WithPadding(base32.NoPadding)}
 	for _, clusterKey := range clusterKeys {
 		key := secret.Derive(clusterKey, tokenPurpose, 0)
-		block, err := aes.NewCipher(key[:])
-		if err != nil {
-			return tokens{}, err
-		}
-		aead, err := cipher.NewGCMWithTagSize(block, tagSize)
-		if err != nil {
-			return tokens{}, err
-		}
+		block, _ := aes.NewCipher(key[:]) // the sizes of the key and the tag are valid
+		aead, _ := cipher.NewGCMWithTagSize(block, tagSize)
 		t.keys = append(t.keys, aead)
 	}
-	return t, nil
+	return t
 }
 
 // seal returns a new token for the network of a client.

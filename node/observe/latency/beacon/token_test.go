@@ -12,11 +12,7 @@ func testTokens(t testing.TB, keys ...string) tokens {
 	for _, k := range keys {
 		raw = append(raw, []byte(k))
 	}
-	out, err := newTokens(raw)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return out
+	return newTokens(raw)
 }
 
 func TestToken(t *testing.T) {
