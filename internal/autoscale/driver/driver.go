@@ -35,10 +35,8 @@ func New(o *Options, log *slog.Logger) (Driver, error) {
 		return webhook{o.Webhook, outgoing.NewTransport()}, nil
 	case o.Command != nil:
 		return command{o.Command}, nil
-	case o.Process != nil:
-		return newProcesses(o.Process, log, defaultTiming())
 	}
-	return nil, errNoDriver
+	return newProcesses(o.Process, log, defaultTiming())
 }
 
 var errNoDriver = errors.New("no scaling driver is configured")

@@ -50,17 +50,6 @@ func (r *roster) age(n members.Registration) (age time.Duration, known bool) {
 	return r.now.Sub(report.LastSeen), true
 }
 
-// drivers lists the nodes of a location that have a driver, whether or not they still
-// send reports.
-func (r *roster) drivers(location routing.LocationName) (out []members.Registration) {
-	for _, n := range r.nodes {
-		if n.Place == location && r.reports[n.ID].Scaling != nil {
-			out = append(out, n)
-		}
-	}
-	return out
-}
-
 // acting returns the acting node of a location: the longest-running one that has a
 // driver. A node that is shutting down keeps acting until it has stopped, so that no other
 // node repeats its action in progress.
@@ -81,8 +70,10 @@ func (r *roster) requireActing(location routing.LocationName) (members.Registrat
 		return n, nil
 	}
 	var names []string
-	for _, n := range r.drivers(location) {
-		names = append(names, n.Name)
+	for _, n := range r.nodes {
+		if n.Place == location && r.reports[n.ID].Scaling != nil {
+			names = append(names, n.Name)
+		}
 	}
 	if len(names) == 0 {
 		return n, api.Errorf(api.Conflict, "no node in %s has a scaling driver; add a scaling section to the node file of one of its nodes", location)

@@ -107,7 +107,7 @@ func profileFindings(l *snapshot.Live, d *steering.Decisions, name routing.Profi
 	s.spare = locationsWhere(l, id, snapshot.Assessment.Spare)
 	for _, at := range s.available {
 		s.Move, s.target = p.Moves[at], steering.Target{Profile: name, Location: at}
-		s.failed, s.busy = p.Failed[at]
+		s.failed = p.Failed[at]
 		f, load := s.failureFinding(), s.loadFinding()
 		if f.label == "" || f.severity == info && load.severity == warning {
 			f = load
@@ -131,7 +131,6 @@ type situation struct {
 	available     []routing.LocationName
 	spare         []routing.LocationName // out of service, and not known to fail
 	failed        float64                // share of the recent requests
-	busy          bool                   // there were recent requests
 }
 
 func (s *situation) found(severity, code, label, evidence, action string) finding {

@@ -93,11 +93,8 @@ func (gs *Gates) Of(host string) gateway.Gate {
 func (gs *Gates) follow(l *snapshot.Live, d *steering.Decisions) {
 	gs.decisions.Store(d)
 	var capacity int64
-	for _, id := range l.Service.Services {
-		if l.SteeringMode(id) == routing.SteeringApply {
-			capacity = int64(unitCapacity(l, gs.location))
-			break
-		}
+	if anyApplies(l) {
+		capacity = int64(unitCapacity(l, gs.location))
 	}
 	gs.capacity.Store(capacity)
 	gs.limited.Store(l.HasCapacities())

@@ -1,6 +1,7 @@
 package steering
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"maps"
@@ -81,13 +82,7 @@ func (s *Service) Start() {
 func (s *Service) Deciding() bool { return len(s.owner.latest().Profiles) > 0 }
 
 // Owner returns the node that makes the decisions, or "" if there is none yet.
-func (s *Service) Owner() cluster.NodeID {
-	ids := s.candidates()
-	if len(ids) == 0 {
-		return ""
-	}
-	return ids[0]
-}
+func (s *Service) Owner() cluster.NodeID { return cmp.Or(s.candidates()...) }
 
 // candidates lists the nodes that can make the decisions, in order of preference.
 func (s *Service) candidates() []cluster.NodeID {

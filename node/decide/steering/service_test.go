@@ -71,6 +71,8 @@ func (c *testCluster) Candidates(routing.LocationName, members.Filter) []cluster
 	return []cluster.NodeID{c.owner}
 }
 
+func (n *testNode) NameOf(id cluster.NodeID) string { return string(id) }
+
 func (c *testCluster) Registered() (out []members.Registration) {
 	for id := range c.nodes {
 		out = append(out, members.Registration{ID: id, Place: routing.LocationName(id), Node: intent.Node{State: intent.Active, Roles: []string{intent.RoleGateway}}})

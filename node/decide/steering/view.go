@@ -48,18 +48,9 @@ func (s *Service) Steering(ctx context.Context, profile string) (out api.Steerin
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	if out, err = callDescribe.Call(ctx, s.opts.Cluster.Call, id, profile); err != nil {
-		err = api.Errorf(api.Unavailable, "calling node %s, which makes the steering decisions: %v", s.nameOf(id), err)
+		err = api.Errorf(api.Unavailable, "calling node %s, which makes the steering decisions: %v", s.opts.Cluster.NameOf(id), err)
 	}
 	return out, err
-}
-
-func (s *Service) nameOf(id cluster.NodeID) string {
-	for _, n := range s.opts.Cluster.Registered() {
-		if n.ID == id {
-			return n.Name
-		}
-	}
-	return string(id)
 }
 
 // describe handles callDescribe.
@@ -79,7 +70,7 @@ func (s *Service) describe(_ context.Context, from cluster.NodeID, profile strin
 		}
 		ids = []routing.ProfileID{id}
 	}
-	out, d, measured := api.Steering{Node: s.nameOf(self)}, s.owner.latest(), map[steering.Target]steering.Measurement{}
+	out, d, measured := api.Steering{Node: s.opts.Cluster.NameOf(self)}, s.owner.latest(), map[steering.Target]steering.Measurement{}
 	for _, m := range s.Measurements() {
 		measured[m.Target] = m
 	}

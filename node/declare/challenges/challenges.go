@@ -44,21 +44,18 @@ type Options struct {
 
 // Challenges manages temporary TXT records.
 type Challenges struct {
-	opts      Options
-	table     *replica.Table[Challenge]
-	publisher snapshot.Republisher
-	log       *slog.Logger
-	event     func(kind, subject, format string, args ...any)
+	opts  Options
+	table *replica.Table[Challenge]
 
 	mu sync.Mutex // serializes changes, so that the limits cannot be exceeded
 }
 
 // New returns the Challenges of a node.
 func New(o Options) *Challenges {
-	c := &Challenges{opts: o, table: declare(o.Records), publisher: o.Publisher, log: o.Logger, event: o.Event}
-	c.table.Any.Watch(replica.Watcher{Changed: func() { c.publisher.Republish() }, Applied: func(context.Context) error {
-		c.publisher.Flush()
-		_, err := c.publisher.Serving()
+	c := &Challenges{opts: o, table: declare(o.Records)}
+	c.table.Any.Watch(replica.Watcher{Changed: func() { c.opts.Publisher.Republish() }, Applied: func(context.Context) error {
+		c.opts.Publisher.Flush()
+		_, err := c.opts.Publisher.Serving()
 		return err
 	}})
 	return c
@@ -161,9 +158,9 @@ func (c *Challenges) commit(ctx context.Context, edits []Edit, t api.ChangeOptio
 	}
 	for _, e := range edits {
 		if e.Delete {
-			c.event(catalogue.RecordDeleted, out.Object, "TXT record %q at %s deleted by %s", e.Text, e.Name, api.DescribeCaller(t.By))
+			c.opts.Event(catalogue.RecordDeleted, out.Object, "TXT record %q at %s deleted by %s", e.Text, e.Name, api.DescribeCaller(t.By))
 		} else {
-			c.event(catalogue.RecordSet, out.Object, "TXT record %q at %s set for %v by %s", e.Text, e.Name, e.Life.Round(time.Second), api.DescribeCaller(t.By))
+			c.opts.Event(catalogue.RecordSet, out.Object, "TXT record %q at %s set for %v by %s", e.Text, e.Name, e.Life.Round(time.Second), api.DescribeCaller(t.By))
 		}
 	}
 	return change, nil
@@ -171,7 +168,7 @@ func (c *Challenges) commit(ctx context.Context, edits []Edit, t api.ChangeOptio
 
 // check rejects edits that the name servers could not serve or that exceed the limits.
 func (c *Challenges) check(edits []Edit, held map[string]cluster.Entry[Challenge]) error {
-	l, err := c.publisher.Serving()
+	l, err := c.opts.Publisher.Serving()
 	if err != nil {
 		return err
 	}
@@ -275,7 +272,7 @@ func (c *Challenges) Texts() []dnsserver.Text {
 // Expire stops serving the records that have expired.
 func (c *Challenges) Expire() {
 	c.table.Any.Sweep()
-	if l := c.publisher.Load(); l != nil && !slices.Equal(l.Texts, c.Texts()) {
-		c.publisher.Republish()
+	if l := c.opts.Publisher.Load(); l != nil && !slices.Equal(l.Texts, c.Texts()) {
+		c.opts.Publisher.Republish()
 	}
 }

@@ -37,7 +37,7 @@ func open(t *testing.T) (*Challenges, *[]api.AuditEntry) {
 
 // served returns the sorted texts that the DNS server would serve.
 func served(c *Challenges) (out []string) {
-	for _, t := range c.publisher.Load().Texts {
+	for _, t := range c.opts.Publisher.Load().Texts {
 		out = append(out, t.Text)
 	}
 	slices.Sort(out)
@@ -64,7 +64,7 @@ func TestRecordsExpire(t *testing.T) {
 		}
 		time.Sleep(time.Minute)
 		c.Expire()
-		c.publisher.Flush()
+		c.opts.Publisher.Flush()
 		if got := served(c); !slices.Equal(got, []string{"long"}) {
 			t.Errorf("after a minute: got %q, want only the longer-lived record", got)
 		}

@@ -40,7 +40,7 @@ func (c *Challenges) Update(ctx context.Context, key dnswire.Name, edits []dnsse
 	}
 	if c.opts.Audit != nil && !change.Noop {
 		if err := c.opts.Audit(entry); err != nil {
-			c.log.Error("audit entry not written", "error", err)
+			c.opts.Logger.Error("audit entry not written", "error", err)
 		}
 	}
 	return err

@@ -3,7 +3,6 @@ package delegation
 import (
 	"context"
 	"errors"
-	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -44,10 +43,7 @@ func (z *Checker) referral(ctx context.Context, zone dnswire.Name) ([]string, er
 	if err != nil {
 		return nil, err
 	}
-	var servers []netip.AddrPort
-	for _, h := range up.hosts {
-		servers = append(servers, h.addrs...)
-	}
+	servers := up.addrs()
 	for _, server := range servers[:min(len(servers), maxParentNS)] {
 		queryCtx, cancel := context.WithTimeout(ctx, referralTimeout)
 		r, err := z.opts.Resolver.Query(queryCtx, server, "udp", zone, dnswire.TypeNS, resolver.QueryOptions{EDNS: true})

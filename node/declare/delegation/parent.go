@@ -111,3 +111,11 @@ func inParallel[T, R any](items []T, f func(T) R) []R {
 	done.Wait()
 	return results
 }
+
+// addrs returns the addresses of all name servers of the zone.
+func (up parent) addrs() (out []netip.AddrPort) {
+	for _, h := range up.hosts {
+		out = append(out, h.addrs...)
+	}
+	return out
+}

@@ -104,10 +104,7 @@ func (z *Checker) zoneKeys(ctx context.Context, zone parent, ds []*dns.DS) ([]*d
 func (z *Checker) askAny(ctx context.Context, zone parent, q question) (answer *resolver.Reply, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	var addrs []netip.AddrPort
-	for _, h := range zone.hosts {
-		addrs = append(addrs, h.addrs...)
-	}
+	addrs := zone.addrs()
 	var first sync.Once
 	var queries sync.WaitGroup
 	for i := 0; i < len(addrs) && ctx.Err() == nil; i++ {

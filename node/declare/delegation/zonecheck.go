@@ -12,6 +12,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/dnsserver"
+	"meridian/internal/backoff"
 	"meridian/internal/catalogue"
 	"meridian/internal/network/dnswire"
 	"meridian/internal/network/resolver"
@@ -83,18 +84,10 @@ func (z *Checker) Start() {
 	ctx, cancel := context.WithCancel(context.Background())
 	z.stop = cancel
 	z.done.Go(func() {
-		timer := time.NewTimer(zoneCheckAfter)
-		defer timer.Stop()
-		for {
-			select {
-			case <-timer.C:
-				if z.due() && !z.check(ctx, true).OK {
-					timer.Reset(zoneCheckRetry)
-				} else {
-					timer.Reset(zoneCheckEvery)
-				}
-			case <-ctx.Done():
-				return
+		for pause := zoneCheckAfter; backoff.Sleep(ctx.Done(), pause); {
+			pause = zoneCheckEvery
+			if z.due() && !z.check(ctx, true).OK {
+				pause = zoneCheckRetry
 			}
 		}
 	})
@@ -211,12 +204,11 @@ func (c *zoneCheck) checkParent(ctx context.Context, zones []dnsserver.Zone) {
 	}
 	c.parentZone = up.zone
 	before := len(c.out.Text)
-	var servers []netip.AddrPort
+	servers := up.addrs()
 	for _, h := range up.hosts {
 		if h.err != nil {
 			c.addFinding("cannot look up %s, a name server of %s: %v", h.name, up.zone, h.err)
 		}
-		servers = append(servers, h.addrs...)
 	}
 	if len(servers) > maxParentNS {
 		c.addNote("only the first %d of the %d name server addresses of %s were asked for the delegation",

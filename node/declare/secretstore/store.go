@@ -108,8 +108,9 @@ func (st *Store) origin(key string, t api.ChangeOptions) secret.Origin {
 
 // commit signs, stores and delivers a new version of a secret or token.
 func (st *Store) commit(ctx context.Context, key string, item Sealed, t api.ChangeOptions) (api.Change, error) {
+	kind, _, _ := strings.Cut(key, "/") // secret or token
 	out := api.Change{
-		Kind: kindOfKey(key), Object: key, At: time.Now().UTC(), By: t.By, Reason: t.Reason,
+		Kind: kind, Object: key, At: time.Now().UTC(), By: t.By, Reason: t.Reason,
 		Node: st.opts.Node, Wait: t.Wait, DryRun: t.DryRun, Reached: true,
 	}
 	if t.DryRun {
@@ -126,11 +127,4 @@ func (st *Store) commit(ctx context.Context, key string, item Sealed, t api.Chan
 		return out, err
 	}
 	return c.Await(ctx, t.Wait, t.Timeout), nil
-}
-
-func kindOfKey(key string) string {
-	if strings.HasPrefix(key, TokenPrefix) {
-		return "token"
-	}
-	return "secret"
 }

@@ -62,19 +62,15 @@ func (st *Store) reload() {
 	}
 }
 
-func merge(entries []cluster.Entry[*subscription.Subscription]) *subscription.Subscription {
-	versions := make([]*subscription.Subscription, len(entries))
-	for i := range entries {
-		versions[i] = entries[i].Value
-	}
-	return subscription.Merge(versions)
-}
-
 // current returns a subscription, which must not be modified. It is marked as deleted if it
 // does not exist.
 func (st *Store) current(name string) *subscription.Subscription {
-	if entries := st.table.Of(name); len(entries) > 0 {
-		return merge(entries)
+	var versions []*subscription.Subscription
+	for _, e := range st.table.Of(name) {
+		versions = append(versions, e.Value)
+	}
+	if len(versions) > 0 {
+		return subscription.Merge(versions)
 	}
 	return &subscription.Subscription{Name: name, Deleted: true}
 }

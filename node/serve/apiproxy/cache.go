@@ -81,9 +81,6 @@ func (s *Server) cacheProblems() []api.Problem {
 
 // ReplayPurges applies the purges that this gateway has missed.
 func (s *Server) ReplayPurges() {
-	if s.opts.MissedPurges == nil {
-		return
-	}
 	for _, p := range s.opts.MissedPurges() {
 		s.pipeline.Cache().Replay(p)
 	}

@@ -62,7 +62,6 @@ type Options struct {
 	Counters    *counters.Counters
 	SigningKeys jwt.Store
 	// MissedPurges returns the purges that this gateway has yet to apply, each of them once.
-	// It may be nil.
 	MissedPurges func() []cache.Purge
 	// Secret returns the value of a secret.
 	Secret func(name string) (value string, ok bool)

@@ -20,8 +20,7 @@ const surveyTimeout = time.Second
 // survey collects the state of backends or listeners from all gateways. Each gateway
 // returns a map by name. If a gateway is unreachable, its last response is used.
 type survey[T any] struct {
-	others   func() []members.Registration
-	caller   members.Caller
+	peers    members.Peers
 	method   rpc.Method[rpc.None, map[string]T] // the RPC method that returns a gateway's state
 	local    func(now time.Time) map[string]T   // returns this gateway's state, or nil if the node has no gateway
 	redactor *redact.Redactor
@@ -30,16 +29,15 @@ type survey[T any] struct {
 }
 
 func newSurvey[T any](o *Options, method rpc.Method[rpc.None, map[string]T], local func(now time.Time) map[string]T) *survey[T] {
-	s := &survey[T]{others: o.Peers.Others, caller: o.Peers, method: method, local: local, last: map[string]map[string]T{}}
-	s.redactor = o.Redactor
+	s := &survey[T]{peers: o.Peers, redactor: o.Redactor, method: method, local: local, last: map[string]map[string]T{}}
 	method.Handle(o.RPC, s.serve)
 	return s
 }
 
 // all returns the states at all gateways.
 func (s *survey[T]) all(ctx context.Context) []map[string]T {
-	gateways := slices.DeleteFunc(s.others(), func(r members.Registration) bool { return !r.Has(intent.RoleGateway) })
-	replies, _ := members.CallAll(ctx, s.caller, gateways, s.method, rpc.None{}, surveyTimeout, s.serve)
+	gateways := slices.DeleteFunc(s.peers.Others(), func(r members.Registration) bool { return !r.Has(intent.RoleGateway) })
+	replies, _ := members.CallAll(ctx, s.peers, gateways, s.method, rpc.None{}, surveyTimeout, s.serve)
 	out := []map[string]T{s.local(time.Now())}
 	s.mu.Lock()
 	defer s.mu.Unlock()
