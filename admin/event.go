@@ -133,17 +133,11 @@ type EventLog struct {
 	changed chan struct{}
 }
 
-// NewEventLog returns a log that retains size events (1 to 100000). run becomes part of
+// NewEventLog returns a log that retains size events (at least 1). run becomes part of
 // each event ID. It must be different every time the node starts (the start time, for
 // example) and must not contain a hyphen.
-func NewEventLog(run string, size int) (*EventLog, error) {
-	if size < 1 || size > 100_000 {
-		return nil, fmt.Errorf("event log size %d: must be between 1 and 100000", size)
-	}
-	if run == "" || strings.Contains(run, "-") {
-		return nil, fmt.Errorf("event log run %q: must be a word without hyphens", run)
-	}
-	return &EventLog{run: run, size: size, next: 1, changed: make(chan struct{})}, nil
+func NewEventLog(run string, size int) *EventLog {
+	return &EventLog{run: run, size: size, next: 1, changed: make(chan struct{})}
 }
 
 // Append stores an event, wakes the readers and returns its new ID. The event's Fields must

@@ -10,25 +10,11 @@ import (
 	"meridian/admin/api"
 )
 
-func TestEventLogOptions(t *testing.T) {
-	for _, tt := range []struct {
-		run  string
-		size int
-	}{{"", 1}, {"a-b", 1}, {"a", 0}, {"a", 100_001}} {
-		if _, err := admin.NewEventLog(tt.run, tt.size); err == nil {
-			t.Errorf("run %q size %d: got no error", tt.run, tt.size)
-		}
-	}
-}
-
 // TestEventLog compares the ring with a plain list of everything appended.
 func TestEventLog(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		size := rapid.IntRange(1, 5).Draw(t, "size")
-		log, err := admin.NewEventLog("r2", size)
-		if err != nil {
-			t.Fatal(err)
-		}
+		log := admin.NewEventLog("r2", size)
 		n := rapid.IntRange(0, 12).Draw(t, "n")
 		for i := range n {
 			before := log.Changed()
@@ -58,10 +44,7 @@ func TestEventLog(t *testing.T) {
 // TestEventLogForeignIDs: ids that are none of this run stand before everything
 // kept; but for the empty one, the caller has missed what is gone.
 func TestEventLogForeignIDs(t *testing.T) {
-	log, err := admin.NewEventLog("r2", 2)
-	if err != nil {
-		t.Fatal(err)
-	}
+	log := admin.NewEventLog("r2", 2)
 	for range 3 {
 		log.Append(api.Event{})
 	}

@@ -176,16 +176,14 @@ func (*fakeNode) ProfileName(text string) string                            { re
 
 func start(t *testing.T, change func(*admin.Options)) *fixture {
 	t.Helper()
-	events, err := admin.NewEventLog("r1", 8)
-	if err != nil {
-		t.Fatal(err)
-	}
+	events := admin.NewEventLog("r1", 8)
 	f := &fixture{node: &fakeNode{}, events: events, socket: filepath.Join(t.TempDir(), "admin.sock")}
 	registry := prometheus.NewRegistry()
 	o := admin.Options{Listen: "127.0.0.1:0", Socket: f.socket, Sources: sources(f.node, events), Gatherer: registry, Registerer: registry}
 	if change != nil {
 		change(&o)
 	}
+	var err error
 	f.server, err = admin.New(o)
 	if err != nil {
 		t.Fatal(err)

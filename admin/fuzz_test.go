@@ -28,10 +28,7 @@ func FuzzRequest(f *testing.F) {
 	} {
 		f.Add([]byte(seed))
 	}
-	log, err := admin.NewEventLog("r1", 4)
-	if err != nil {
-		f.Fatal(err)
-	}
+	log := admin.NewEventLog("r1", 4)
 	log.Append(api.Event{Kind: "one"})
 	h, err := admin.NewHandler(sources(&fakeNode{}, log))
 	if err != nil {

@@ -20,10 +20,7 @@ import (
 
 func options(t *testing.T) admin.Options {
 	t.Helper()
-	events, err := admin.NewEventLog("r1", 1)
-	if err != nil {
-		t.Fatal(err)
-	}
+	events := admin.NewEventLog("r1", 1)
 	return admin.Options{Sources: sources(&fakeNode{}, events)}
 }
 

@@ -2,7 +2,6 @@ package state
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 	"net/netip"
 	"slices"
@@ -57,13 +56,10 @@ type RecordedEvent struct {
 // New builds the stage. If first is not nil, it sees each snapshot before the components do.
 func New(b *base.Stage, atlas func(geo.Options) (snapshot.Atlas, error), first Follower) (*Stage, error) {
 	c, outbox := b.Config, &lifecycle.Outbox[RecordedEvent]{}
-	events, err := journal.New(journal.Options{
+	events := journal.New(journal.Options{
 		Node: c.Name, Clustered: c.Cluster != nil, Started: b.Group.Started(), Redactor: b.Redactor, Logger: b.Log,
 		Timeline: func(now time.Time, e api.Event) { outbox.Send(RecordedEvent{now, e}) },
 	})
-	if err != nil {
-		return nil, fmt.Errorf("creating the event log: %w", err)
-	}
 	b.Events.Subscribe(events.Record)
 	o := publisher.Options{Logger: b.Log, Registerer: b.Registry}
 	if !b.Records.Standalone() {

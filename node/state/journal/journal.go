@@ -52,14 +52,13 @@ type Journal struct {
 }
 
 // New returns an empty Journal.
-func New(o Options) (*Journal, error) {
-	events, err := admin.NewEventLog(fmt.Sprintf("%x", o.Started.UnixNano()), MaxEvents)
+func New(o Options) *Journal {
 	return &Journal{
-		EventLog:    events,
+		EventLog:    admin.NewEventLog(fmt.Sprintf("%x", o.Started.UnixNano()), MaxEvents),
 		opts:        o,
 		transitions: map[healthprobe.TargetID]healthprobe.Transition{},
 		incidents:   map[healthprobe.TargetID]api.Incident{},
-	}, err
+	}
 }
 
 // Event records an event. The text is formatted as by fmt.Sprintf.
