@@ -14,6 +14,7 @@ import (
 	"meridian/configs/nodefile"
 	"meridian/gateway"
 	"meridian/gateway/pipeline"
+	"meridian/gateway/policy/cache"
 	"meridian/node/base/members/rpc"
 	"meridian/node/nodetest"
 	"meridian/node/serve/advertise"
@@ -46,7 +47,7 @@ func serve(t *testing.T, document string, allow []netip.Prefix) (*Edge, *apiprox
 		PipelineConfig: func(s *configs.Service) pipeline.Config {
 			return snapshot.PipelineOf(s, &nodefile.Node{Name: nodetest.Name, Location: nodetest.Location, Gateway: c})
 		},
-		Event: f.Event, Record: func(api.Event) {},
+		Event: f.Event, Record: func(api.Event) {}, MissedPurges: func() []cache.Purge { return nil },
 		Group: f.Group, State: f.State, Startup: f.Startup, Logger: f.Logger, Registerer: f.Registry,
 	})
 	ed := New(Options{
