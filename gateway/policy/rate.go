@@ -84,7 +84,9 @@ func compileRate(c *compiler, e *element, t terms) runner {
 
 // limitOf returns the limit defined by literal attributes.
 func limitOf(t terms) limit {
-	return limit{calls: t["calls"].number(nil, 0), period: time.Duration(t["renewal-period"].number(nil, 0)) * time.Second}
+	calls, _ := strconv.Atoi(strings.TrimSpace(t["calls"].constant())) // already checked by the attribute table
+	period, _ := strconv.Atoi(strings.TrimSpace(t["renewal-period"].constant()))
+	return limit{calls: calls, period: time.Duration(period) * time.Second}
 }
 
 // child compiles <api> or <operation>, by id or by name.

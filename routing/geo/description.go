@@ -1,7 +1,6 @@
 package geo
 
 import (
-	"fmt"
 	"net/netip"
 	"strings"
 
@@ -10,19 +9,16 @@ import (
 
 // Description is the known location of an address, with its source.
 type Description struct {
-	Address netip.Addr   `json:"address"`
-	Inner   netip.Addr   `json:"inner,omitzero"`   // the IPv4 address inside a 6to4 or Teredo address
-	Special netip.Prefix `json:"special,omitzero"` // the special-purpose range that contains the address
 	// Geo is the geographic code of the address, or routing.World if it is unknown.
-	Geo routing.GeoCode `json:"geo"`
+	Geo routing.GeoCode
 	// GeoSource says where Geo came from: "embedded" for the built-in table, the name of a database
 	// file, or "overrides". It is empty if no source has a code for the address.
-	GeoSource string `json:"geoSource"`
+	GeoSource string
 	// Coordinates is the position of the address, or nil if it is unknown.
-	Coordinates *Coordinates `json:"coordinates"`
+	Coordinates *Coordinates
 	// CoordinatesSource says where Coordinates came from. It has the same values as GeoSource, plus
 	// "country" and "state" when the default coordinates for Geo are used.
-	CoordinatesSource string `json:"coordinatesSource"`
+	CoordinatesSource string
 }
 
 // Describe returns the location data for an address. For a client subnet, pass its first address.
@@ -30,14 +26,10 @@ type Description struct {
 // (see Unwrap).
 func (s *Source) Describe(a netip.Addr) Description {
 	a = a.Unmap().WithZone("")
-	d := Description{Address: a, Geo: routing.World}
+	d := Description{Geo: routing.World}
 	if !a.IsValid() {
 		return d
 	}
-	if inner := Unwrap(a); inner != a {
-		d.Inner = inner
-	}
-	d.Special, _ = specialRange(a)
 	f := s.current.Load()
 	d.fill(f, f.find(a))
 	return d
@@ -75,22 +67,3 @@ func (f *mergedLayers) pointSource(known fact) string {
 	}
 }
 
-// String returns the description in one line.
-func (d Description) String() string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "%s: ", d.Address)
-	if d.Inner.IsValid() {
-		fmt.Fprintf(&b, "embeds %s, ", d.Inner)
-	}
-	if d.Special.IsValid() {
-		fmt.Fprintf(&b, "in the special-purpose range %s, ", d.Special)
-	}
-	b.WriteString(string(d.Geo))
-	if d.GeoSource != "" {
-		fmt.Fprintf(&b, " (%s)", d.GeoSource)
-	}
-	if d.Coordinates != nil {
-		fmt.Fprintf(&b, " at %s (%s)", d.Coordinates, d.CoordinatesSource)
-	}
-	return b.String()
-}

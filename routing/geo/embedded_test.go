@@ -257,19 +257,19 @@ func TestDescriptionString(t *testing.T) {
 		{Prefix: prefix("10.2.0.0/16"), Geo: "GEO-EU"},
 	}})
 	tests := map[string]string{
-		"10.0.0.1":         "10.0.0.1: in the special-purpose range 10.0.0.0/8, DE (overrides) at 52.50,13.40 (overrides)",
-		"10.1.0.1":         "10.1.0.1: in the special-purpose range 10.0.0.0/8, US-WA (overrides) at 47.40,-121.60 (state)",
-		"10.2.0.1":         "10.2.0.1: in the special-purpose range 10.0.0.0/8, GEO-EU (overrides)",
-		"193.0.6.139":      "193.0.6.139: NL (embedded) at 52.37,4.90 (country)",
-		"2002:a00:1::1":    "2002:a00:1::1: embeds 10.0.0.1, DE (overrides) at 52.50,13.40 (overrides)",
-		"2001:0:1::3fff:1": "2001:0:1::3fff:1: embeds 192.0.255.254, in the special-purpose range 2001::/23, WORLD",
+		"10.0.0.1":         "DE (overrides) at 52.50,13.40 (overrides)",
+		"10.1.0.1":         "US-WA (overrides) at 47.40,-121.60 (state)",
+		"10.2.0.1":         "GEO-EU (overrides)",
+		"193.0.6.139":      "NL (embedded) at 52.37,4.90 (country)",
+		"2002:a00:1::1":    "DE (overrides) at 52.50,13.40 (overrides)",
+		"2001:0:1::3fff:1": "WORLD",
 	}
 	for a, want := range tests {
-		if got := s.Describe(addr(a)).String(); got != want {
+		if got := describe(s, addr(a)); got != want {
 			t.Errorf("got  %s\nwant %s", got, want)
 		}
 	}
-	if !strings.Contains(s.Describe(netip.Addr{}).String(), "WORLD") {
-		t.Errorf("the zero address: %s", s.Describe(netip.Addr{}))
+	if !strings.Contains(describe(s, netip.Addr{}), "WORLD") {
+		t.Errorf("the zero address: %s", describe(s, netip.Addr{}))
 	}
 }

@@ -33,16 +33,15 @@ func TestOverrides(t *testing.T) {
 		{"one address beside a location", "8.8.8.8", "JP (overrides) at 35.60,139.70 (overrides)"},
 		{"the end of an inner one", "8.8.8.9", "US-WA (overrides) at 10.50,20.50 (overrides)"},
 		{"World means unknown", "8.8.9.9", "WORLD (overrides)"},
-		{"a private network gets coordinates", "10.9.9.9", "in the special-purpose range 10.0.0.0/8, WORLD at 52.37,4.90 (overrides)"},
+		{"a private network gets coordinates", "10.9.9.9", "WORLD at 52.37,4.90 (overrides)"},
 		{"IPv6", "2a00:1450::1", "SE (overrides) at 59.33,18.05 (country)"},
-		{"all of Teredo", "2001:0:1::1", "embeds 255.255.255.254, in the special-purpose range 2001::/23, NO (overrides) at 59.92,10.75 (country)"},
-		{"6to4 has the IPv4 override", "2002:808:808::1", "embeds 8.8.8.8, JP (overrides) at 35.60,139.70 (overrides)"},
-		{"an IPv6 override inside of 6to4", "2002:808:900::1", "embeds 8.8.9.0, CH (overrides) at 47.38,8.53 (country)"},
+		{"all of Teredo", "2001:0:1::1", "NO (overrides) at 59.92,10.75 (country)"},
+		{"6to4 has the IPv4 override", "2002:808:808::1", "JP (overrides) at 35.60,139.70 (overrides)"},
+		{"an IPv6 override inside of 6to4", "2002:808:900::1", "CH (overrides) at 47.38,8.53 (country)"},
 	}
 	for _, tt := range tests {
-		want := addr(tt.address).String() + ": " + tt.want
-		if got := s.Describe(addr(tt.address)).String(); got != want {
-			t.Errorf("%s:\ngot  %s\nwant %s", tt.name, got, want)
+		if got := describe(s, addr(tt.address)); got != tt.want {
+			t.Errorf("%s:\ngot  %s\nwant %s", tt.name, got, tt.want)
 		}
 	}
 }

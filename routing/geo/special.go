@@ -65,14 +65,3 @@ func unnamedSpecial(list string, facts, times steps) steps {
 	return stepsOf(patch(withoutFacts, times, erase))
 }
 
-// specialRange returns the special-purpose range that contains a, if there is one.
-func specialRange(a netip.Addr) (netip.Prefix, bool) {
-	for _, list := range []string{specialIPv4, specialIPv6} {
-		for _, p := range specialPrefixes(list) {
-			if p.Contains(a) {
-				return p, true
-			}
-		}
-	}
-	return netip.Prefix{}, false
-}
