@@ -4,8 +4,6 @@ package main
 
 import (
 	"fmt"
-	"os"
-	"os/exec"
 	"strings"
 
 	"meridian/e2e/bench/rig"
@@ -16,7 +14,9 @@ import (
 func (o *options) peers(c *certificate) []rig.Proxy {
 	all := []rig.Proxy{meridian(), nginx(), haproxy(), caddy(), control()}
 	if o.before != "" {
-		all = append(all, earlier(o.before))
+		earlier := meridian()
+		earlier.Name, earlier.File = "before", o.before
+		all = append(all, earlier)
 	}
 	for i, p := range all {
 		all[i].Prepare = func(s rig.Setup) ([]string, error) {
@@ -44,23 +44,6 @@ func control() rig.Proxy {
 func meridian() rig.Proxy {
 	return rig.Proxy{Program: rig.Program{Name: "meridian", Metrics: true}, Prepare: func(s rig.Setup) ([]string, error) {
 		return prepareMeridian(s, "")
-	}}
-}
-
-// steeringKey turns on automatic steering, which earlier releases lack.
-const steeringKey = ", steering: apply"
-
-// earlier is like meridian, but runs another binary. If that rejects the configuration, it runs
-// without steering.
-func earlier(binary string) rig.Proxy {
-	program := rig.Program{Name: "before", File: binary, Metrics: true}
-	return rig.Proxy{Program: program, Prepare: func(s rig.Setup) ([]string, error) {
-		argv, err := meridian().Prepare(s)
-		if err != nil || exec.Command(binary, "check", s.Dir+"/node.yaml").Run() == nil {
-			return argv, err
-		}
-		fmt.Fprintln(os.Stderr, "before: the configuration was rejected, so it runs without steering")
-		return argv, s.Write("service.yaml", strings.Replace(meridianService(s), steeringKey, "", 1))
 	}}
 }
 
@@ -104,9 +87,9 @@ locations:
   - {name: West Europe, primary: true, unitCapacity: {requestsPerSecond: 1000000}, gateways: [{name: bench-1, addresses: [127.0.0.1], port: %d}]}
 backends:
 %s
-profiles: [{name: contoso, trafficRoutingMethod: Performance%s}]
+profiles: [{name: contoso, trafficRoutingMethod: Performance, steering: apply}]
 apis:
-%s`, s.Addr.Port(), &backends, steeringKey, &apis)
+%s`, s.Addr.Port(), &backends, &apis)
 }
 
 func caddy() rig.Proxy {
