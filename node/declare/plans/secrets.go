@@ -39,9 +39,8 @@ func (rc *Recompiler) FollowSecrets() {
 	if l == nil {
 		return
 	}
-	if !rc.o.Compiler.SecretsUpToDate(l.Generation) {
-		rc.o.Group.Go(func() { rc.recompile(rc.o.Group.Context()) })
-	}
+	// Even if the active plan does not use the secret, a plan that is being checked may have its old value.
+	rc.o.Group.Go(func() { rc.recompile(rc.o.Group.Context()) })
 	if l.Rejected != "" {
 		rc.o.Group.Go(rc.loader.retryRejected)
 	}

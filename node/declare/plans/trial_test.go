@@ -2,6 +2,7 @@ package plans
 
 import (
 	"context"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -83,6 +84,29 @@ func TestUrgentChangesDoNotWaitForTrials(t *testing.T) {
 			n.wantActive(t, serial, "")
 		})
 	}
+}
+
+// The plan in the trial is the first to use the secret, so the active plan stays up to date.
+func TestSecretChangesDuringTrial(t *testing.T) {
+	clocktest.Bubble(t, func(t *testing.T) {
+		var secret atomic.Value
+		secret.Store("one")
+		withoutSecret := strings.Replace(withAPI("a.test"), "{secret: key}", "plain", 1)
+		n := startNode(t, t.TempDir(), withoutSecret, withTrials)
+		n.o.Compiler.Secret = func(string) (string, bool) { return secret.Load().(string), true }
+		time.AfterFunc(time.Second, func() {
+			secret.Store("two")
+			n.Recompiler.FollowSecrets()
+		})
+		if _, err := n.put(t, "b.test"); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Second)
+		n.wantActive(t, 2, "b.test")
+		if !n.o.Compiler.SecretsUpToDate(n.publisher.Load().Generation) {
+			t.Error("the new plan uses the secret's previous value")
+		}
+	})
 }
 
 func TestFileInTrial(t *testing.T) {
