@@ -47,6 +47,17 @@ func awaitOnline(t *testing.T, n *harness.Node, profiles ...string) {
 	}
 }
 
+// startTargets returns two new addresses that pass the check of harness.WebhookRecord.
+func startTargets(t *testing.T) (first, second string) {
+	t.Helper()
+	address := harness.ReserveAddresses(t)
+	first, second = address.String(), address.Next().String()
+	for _, host := range []string{first, second} {
+		harness.NewOrigin(t, host, fmt.Sprint(host, ":", harness.HTTPPort))
+	}
+	return first, second
+}
+
 func TestExternalDNSSafety(t *testing.T) {
 	harness.Parallel(t)
 	const extra = "hostnames: [{name: other.test, dns: zone}]\nrecords: |\n  static A 127.0.9.9\n  *.s A 127.0.9.9\n"
@@ -74,11 +85,12 @@ func TestExternalDNSSafety(t *testing.T) {
 	}
 
 	t.Log("an address is followed despite a bad annotation")
-	us.Change(t, "updateNew", "c:invalid_annotation", harness.WebhookRecord("c", "127.0.9.1", "weight=heavy"))
-	expect("c", "127.0.9.1")
-	us.Change(t, "updateNew", "c:rejected", harness.WebhookRecord("c", "127.0.9.2", "routing-method=Geographic",
+	interim, latest := startTargets(t)
+	us.Change(t, "updateNew", "c:invalid_annotation", harness.WebhookRecord("c", interim, "weight=heavy"))
+	expect("c", interim)
+	us.Change(t, "updateNew", "c:rejected", harness.WebhookRecord("c", latest, "routing-method=Geographic",
 		"geo-mapping=MOON"))
-	expect("c", "127.0.9.2")
+	expect("c", latest)
 
 	t.Log("an empty listing removes nothing")
 	eu.List(t)
@@ -86,12 +98,12 @@ func TestExternalDNSSafety(t *testing.T) {
 	eu.Apply(t, "delete", "a:held", harness.WebhookRecord("a", inEU)) // a domain filter hides b
 	eu.Apply(t, "delete", "a:held b:held", harness.WebhookRecord("a", inEU), harness.WebhookRecord("b", inEU))
 	us.Apply(t, "delete", "c:held", harness.WebhookRecord("a", inUS), harness.WebhookRecord("b", inUS),
-		harness.WebhookRecord("c", "127.0.9.2"))
+		harness.WebhookRecord("c", latest))
 	expect("a", inEU)
 
 	t.Log("a name with queries is kept")
-	us.Change(t, "delete", "c:held", harness.WebhookRecord("c", "127.0.9.2"))
-	expect("c", "127.0.9.2")
+	us.Change(t, "delete", "c:held", harness.WebhookRecord("c", latest))
+	expect("c", latest)
 
 	t.Log("a disabled endpoint stays disabled, and the only working one is kept")
 	r.Command(t, "endpoint", "disable", "a/external-dns."+c.Regions[1].ID, "--reason", "test", "--wait", "all")
@@ -186,8 +198,9 @@ func TestExternalDNSWithOtherWriters(t *testing.T) {
 	expect("a", "", first, "127.0.9.5")
 
 	t.Log("a share applies to the next address")
-	p.Change(t, "updateNew", "", harness.WebhookRecord("a", "127.0.9.6"))
-	expect("a", "?settings[?property=='shed' && effective=='2048']", "127.0.9.6")
+	next, _ := startTargets(t)
+	p.Change(t, "updateNew", "", harness.WebhookRecord("a", next))
+	expect("a", "?settings[?property=='shed' && effective=='2048']", next)
 
 	t.Log("an override applies to the same address after the profile was lost")
 	both := harness.WebhookRecord("c", first+" "+second)
@@ -259,8 +272,19 @@ func TestExternalDNSChecksChangedAddress(t *testing.T) {
 	c := harness.StartCluster(t, harness.ClusterOptions{Regions: 2, PlanSource: "api"})
 	r := c.Regions[0]
 	p, dead := harness.StartDNSProvider(t, r), harness.WebhookRecord("a", "127.0.9.1")
-	p.Change(t, "create", "", harness.WebhookRecord("a", r.Address.String()))
+	old := harness.ReserveAddresses(t).String()
+	origin := harness.NewOrigin(t, "old", fmt.Sprint(old, ":", harness.HTTPPort))
+	p.Change(t, "create", "", harness.WebhookRecord("a", old))
 	awaitOnline(t, r.Node, "a")
+	p.Change(t, "updateNew", "a:rejected", harness.WebhookRecord("a", "127.0.9.2"))
+	harness.AwaitAnswer(t, harness.StartTime, r.At(), "A a.gtm.test", old)
+
+	t.Log("the address changes once the old one has failed too")
+	origin.Server.Close()
+	hosttest.Eventually(t, harness.StartTime, "the old address being down", func() (bool, string) {
+		got, err := r.API.Profile(t.Context(), "a")
+		return err == nil && got.Endpoints[0].MonitorStatus == "Degraded", fmt.Sprint(got.Endpoints, err)
+	})
 	p.Change(t, "updateNew", "", dead)
 	got, err := r.API.Profile(t.Context(), "a")
 	if err != nil || len(got.Endpoints) != 1 || got.Endpoints[0].Tier != "degraded" {

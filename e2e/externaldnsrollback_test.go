@@ -56,7 +56,9 @@ func TestExternalDNSAfterRollback(t *testing.T) {
 		put := api.ResourceChange{Action: api.ActionPut, Kind: "profile", Name: p.Name, Value: p.Value}
 		revert.Changes = append(revert.Changes, put)
 	}
-	if _, err := r.API.EditResources(t.Context(), revert, api.ChangeOptions{Timeout: harness.StartTime}); err != nil {
+	// The edit renames a disabled endpoint of d, so it fails the safety check.
+	options := api.ChangeOptions{Timeout: harness.StartTime, Bypass: []string{"exclusion"}, Reason: "test"}
+	if _, err := r.API.EditResources(t.Context(), revert, options); err != nil {
 		t.Fatal(err)
 	}
 	status, _ := harness.CLI(t, r.Server(), "status", "--all")

@@ -16,7 +16,7 @@ import (
 func TestDashboardStopsSteering(t *testing.T) {
 	harness.Parallel(t)
 	hosttest.Need(t, "chromium")
-	c := harness.NewCluster(t, harness.ClusterOptions{Extra: "    steering: apply\n"})
+	c := harness.NewCluster(t, harness.ClusterOptions{})
 	for _, r := range c.Regions {
 		listen := fmt.Sprintf("admin: {listen: %q, ", r.AdminAddress())
 		hosttest.Write(t, r.Dir, "node.yaml", strings.Replace(c.NodeFile(r), "admin: {", listen, 1))
@@ -47,6 +47,7 @@ func (s *browserTab) checkUndo(t *testing.T, c *harness.Cluster) {
 	t.Helper()
 	wrong := strings.Replace(c.Service(), "monitorConfig: {", "monitorConfig: {port: 1, ", 1)
 	hosttest.Write(t, c.Regions[0].Dir, "service.yaml", wrong)
+	c.Regions[0].Command(t, "plan", "apply", c.Regions[0].Path("service.yaml"), "--bypass", "probes", "--reason", "test")
 	s.press(t, "Undo change")
 	s.confirm(t, "wrong port")
 	c.AwaitHealthy(t)

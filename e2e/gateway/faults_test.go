@@ -111,7 +111,7 @@ func TestBackendDies(t *testing.T) {
 	}
 	for _, way := range ways {
 		document += fmt.Sprintf("\n  - {name: %[1]s-pool, type: Pool, pool: {services: [{id: %[1]s}, {id: well0}, {id: well1}]}}", way)
-		apis += fmt.Sprintf("\n  - {name: %[1]s, path: /%[1]s, backend: %[1]s-pool}", way)
+		apis += fmt.Sprintf("\n  - {name: %[1]s, path: /%[1]s, backend: %[1]s-pool, secondAttempt: false}", way)
 	}
 	n, url := harness.ServeGateway(t, harness.GatewayNode("West US", "127.0.0.1:0", harness.ClosedAddress), harness.APIService("West US", strings.ReplaceAll(document, shortTimeouts, "timeouts: {connect: 2s, response: 2s}")+apis+"\n"))
 	for _, way := range ways {

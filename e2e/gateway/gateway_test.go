@@ -37,8 +37,8 @@ func TestImportedBreaker(t *testing.T) {
 	service := harness.APIService("West US", imported[strings.Index(imported, "backends:"):]+`
   - {name: pool, type: Pool, pool: {services: [{id: test1}, {id: test2}]}}
 apis:
-  - {name: suffix, path: /suffix, backend: pool}
-  - {name: retried, path: /retried, backend: pool, policies: {file: retry.xml}}
+  - {name: suffix, path: /suffix, backend: pool, secondAttempt: false}
+  - {name: retried, path: /retried, backend: pool, secondAttempt: false, policies: {file: retry.xml}}
 `)
 	// A client with a large backlog may connect long before it sends its request.
 	file := strings.Replace(harness.GatewayNode("West US", "127.0.0.1:0", harness.ClosedAddress), "gateway: {",
