@@ -30,7 +30,8 @@ autoscale:
 // which the process driver starts. The node that starts the drill and measures the peak then dies.
 func TestDrillScalesFirst(t *testing.T) {
 	harness.Parallel(t)
-	c := harness.NewCluster(t, harness.ClusterOptions{Regions: 2, TTL: 1, Extra: shrinkingService})
+	const quickReturn = "    clientCacheTime: 1s\n" // the unit is kept until clients have returned
+	c := harness.NewCluster(t, harness.ClusterOptions{Regions: 2, TTL: 1, Extra: quickReturn + shrinkingService})
 	us, eu := c.Regions[0], c.Regions[1]
 	unit := c.NodeFile(&harness.Region{Name: "unit2", Display: eu.Display, Address: eu.Address.Next()})
 	hosttest.Write(t, eu.Dir, "unit.yaml", strings.NewReplacer("dataDir: state", "dataDir: state2", "admin.sock",
