@@ -89,6 +89,17 @@ func (r *Resolver) DS(ctx context.Context, zone dnswire.Name) ([]*dns.DS, error)
 	return out, err
 }
 
+// Alias returns the target of the CNAME record at name, or "" if there is none. The result is not
+// cached. Errors have the type *Error.
+func (r *Resolver) Alias(ctx context.Context, name dnswire.Name) (dnswire.Name, error) {
+	records, err := r.ask(ctx, name, dns.TypeCNAME, false, func(*dns.Msg, []dnswire.Record) Kind { return 0 })
+	if len(records) == 0 {
+		return "", err
+	}
+	target, _ := records[0].Target()
+	return target, nil
+}
+
 // Records returns the records of a type at name itself. The result is not cached, and is empty only if a
 // server says that there are none. Errors have the type *Error.
 func (r *Resolver) Records(ctx context.Context, name dnswire.Name, rrtype uint16) ([]dnswire.Record, error) {
