@@ -5,13 +5,14 @@ import (
 	"cmp"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/pem"
 	"errors"
 	"fmt"
 )
 
 // KeyPair is tls.X509KeyPair with a ConversionHint in its error.
 func KeyPair(chain, key []byte) (tls.Certificate, error) {
-	if err := CheckBlocks(chain); err != nil {
+	if err := cmp.Or(CheckBlocks(chain), checkComplete(chain)); err != nil {
 		return tls.Certificate{}, err
 	}
 	pair, err := tls.X509KeyPair(chain, key)
@@ -41,6 +42,20 @@ func CheckBlocks(data []byte) error {
 			line := 1 + bytes.Count(before, []byte("\n"))
 			return fmt.Errorf("line %d has %q, but -----BEGIN must be at the start of a line", line, joint)
 		}
+	}
+	return nil
+}
+
+// checkComplete returns an error if encoding/pem would skip a damaged block, which leaves a gap in the chain.
+func checkComplete(chain []byte) error {
+	const begin = "-----BEGIN "
+	line := 1
+	for i, part := range bytes.Split(chain, []byte(begin)) {
+		block, _ := pem.Decode(append([]byte(begin), part...))
+		if i > 0 && block == nil {
+			return fmt.Errorf("the PEM block on line %d is incomplete, indented or has special characters", line)
+		}
+		line += bytes.Count(part, []byte("\n"))
 	}
 	return nil
 }
