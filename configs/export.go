@@ -40,29 +40,31 @@ func (b *Bundle) writeTo(dir string) error {
 	return errors.Join(append(errs, root.Close())...)
 }
 
-// checkDestination keeps a plan from replacing an unrelated file in dir, or from adding one that a document there
-// would include. Any team can choose the names of a plan's files.
+// checkDestination lets a plan replace only the files of an earlier export, and add none that the user's own
+// document includes. That document may have unapplied edits, and any team can choose the names of a plan's files.
 func (b *Bundle) checkDestination(dir string) error {
-	var used, patterns []string
-	for _, name := range []string{bundleName, "service.yaml"} {
-		if existing, err := LoadBundle(filepath.Join(dir, name)); err == nil {
-			patterns = append(patterns, existing.patterns...)
-			for _, f := range existing.refs {
-				used = append(used, filepath.Clean(f.name))
-			}
-		}
-	}
+	earlier, _ := LoadBundle(filepath.Join(dir, bundleName)) // nil if there is none
+	own, _ := LoadBundle(filepath.Join(dir, "service.yaml"))
 	for _, f := range b.Files {
-		name := filepath.Clean(f.Name)
-		data, err := os.ReadFile(filepath.Join(dir, name))
-		replaces := err == nil && !bytes.Equal(data, f.Data) && !slices.Contains(used, name)
-		isIncluded := slices.ContainsFunc(patterns, func(pattern string) bool {
-			matches, _ := filepath.Match(filepath.Clean(pattern), name) // an invalid pattern includes nothing
-			return matches
-		})
-		if replaces || isIncluded {
-			return fmt.Errorf("the plan's file %q has another purpose in %s; choose an empty directory", f.Name, dir)
+		data, err := os.ReadFile(filepath.Join(dir, f.Name))
+		unchanged := err == nil && bytes.Equal(data, f.Data)
+		if !unchanged && (own.reads(f.Name) || err == nil && !earlier.reads(f.Name)) {
+			return fmt.Errorf("the plan's file %q would change your own files in %s; choose an empty directory", f.Name, dir)
 		}
 	}
 	return nil
+}
+
+// reads reports whether b, which may be nil, refers to a file or would include it.
+func (b *Bundle) reads(name string) bool {
+	if b == nil {
+		return false
+	}
+	name = filepath.Clean(name)
+	includes := func(pattern string) bool {
+		matches, _ := filepath.Match(filepath.Clean(pattern), name) // an invalid pattern includes nothing
+		return matches
+	}
+	refersTo := func(f fileRef) bool { return filepath.Clean(f.name) == name }
+	return slices.ContainsFunc(b.patterns, includes) || slices.ContainsFunc(b.refs, refersTo)
 }

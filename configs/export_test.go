@@ -10,12 +10,14 @@ import (
 
 func TestExportKeepsUnrelatedFiles(t *testing.T) {
 	for name, allowed := range map[string]bool{
-		"new.xml": true, "used.xml": true, "node.yaml": false, "./service.yaml": false, "team-a.yaml": false,
+		"new.xml": true, "exported.xml": true, "used.xml": false,
+		"node.yaml": false, "./service.yaml": false, "team-a.yaml": false,
 	} {
 		dir := t.TempDir()
 		before := map[string]string{
 			"service.yaml": documentHead + "include: ['team-*.yaml']\npolicies: {file: used.xml}\n",
 			"used.xml":     "<policies></policies>", "node.yaml": "node: {name: a}",
+			"service.json": documentHead + "policies: {file: exported.xml}", "exported.xml": "<policies></policies>",
 		}
 		for file, text := range before {
 			if err := os.WriteFile(filepath.Join(dir, file), []byte(text), 0o600); err != nil {
