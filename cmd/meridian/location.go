@@ -18,10 +18,12 @@ import (
 )
 
 func newLocation(a *globalFlags) *cobra.Command {
+	set := setCommand(a, "location", "NAME")
+	set.SuggestFor = []string{"scale"}
 	cmd := group("location",
 		subcommand("list", runQuery(a, noArgument((*client.Client).Locations), writeLocations)),
 		subcommand("show NAME", runQuery(a, firstArgument((*client.Client).Location), writeLocation)),
-		newLocationAdd(a), newLocationRemove(a), getCommand(a, "location", "NAME"), setCommand(a, "location", "NAME"),
+		newLocationAdd(a), newLocationRemove(a), getCommand(a, "location", "NAME"), set,
 	)
 	var profile string
 	var share, over string

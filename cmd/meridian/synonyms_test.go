@@ -77,7 +77,7 @@ func TestMisleadingCommandLines(t *testing.T) {
 		"location delete westus2":                    `(did you mean "remove"?)`,
 		"locations delete westus2 --reason unused":   `(did you mean "remove"?)`,
 		"location create japaneast sku.capacity=2":   `(did you mean "add"?)`,
-		"location scale westus2 3":                   `unknown command "scale"`,
+		"location scale westus2 3":                   `did you mean "set"`,
 		"record set _acme-challenge.www --text x":    `(did you mean "certificate challenge"?)`,
 		"record delete _acme-challenge.www --text x": `(did you mean "certificate challenge"?)`,
 		"record delete _acme-challenge.www":          `(did you mean "certificate challenge"?)`,
