@@ -206,11 +206,3 @@ type APICacheDocument struct {
 	// Cache to use. Default: prefer-external.
 	Type string `json:"type,omitempty" rule:"enum=internal|external|prefer-external"`
 }
-
-// DefaultBackendDocument configures the requests that match no API.
-type DefaultBackendDocument struct {
-	// Like the hostHeader of a backend. Default: backend for an https URL with a host name, otherwise client.
-	HostHeader string `json:"hostHeader,omitempty" rule:"enum=client|backend"`
-	// Like the secondAttempt of an API. Default: true.
-	SecondAttempt *bool `json:"secondAttempt,omitempty"`
-}

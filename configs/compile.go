@@ -39,8 +39,6 @@ func (b *Bundle) Compile(o Options) (*Service, error) {
 	c := &compiler{doc: &b.doc, bundle: b, r: b.r.Clone(), options: o, patterns: map[string]*regexp.Regexp{}}
 	c.out = &Service{
 		Name: lower(b.doc.Name), Hash: b.Hash, Plan: &routing.Plan{}, Names: routing.LocationNames{},
-		HostHeader:       hostHeader(b.doc.DefaultBackend.HostHeader),
-		SecondAttempt:    yamldoc.Or(b.doc.DefaultBackend.SecondAttempt, true),
 		MaxTeamTTL:       uint32(cmp.Or(b.doc.Safety.MaxTeamTTL, defaultMaxTeamTTL)),
 		Latency:          b.File(b.doc.Geo.Latency),
 		BackendSecrets:   map[string][]string{},

@@ -51,10 +51,9 @@ func openReleased(t *testing.T, text string) *configs.Bundle {
 }
 
 const (
-	noGatewayKeys = "generatedNames: used\nprofileDefaults: {steering: off}\ngeo: {learn: off}\n" +
-		"defaultBackend: {hostHeader: client}\n"
-	ownServer = "locations: [{name: eastus, gateways: [{name: a, addresses: [192.0.2.1]}]}]\n"
-	formerApp = "locations: [{name: eastus}]\nbackends: [{name: b, url: 'http://10.0.0.1', probe: {}}]\n" +
+	noGatewayKeys = "generatedNames: used\nprofileDefaults: {steering: off}\ngeo: {learn: off}\n"
+	ownServer     = "locations: [{name: eastus, gateways: [{name: a, addresses: [192.0.2.1]}]}]\n"
+	formerApp     = "locations: [{name: eastus}]\nbackends: [{name: b, url: 'http://10.0.0.1', probe: {}}]\n" +
 		"apis: [{name: a, backend: b}]\n"
 	formerStatusPath = "path: /status-0123456789abcdef"
 )
@@ -63,7 +62,7 @@ func TestMigrationWritesKeys(t *testing.T) {
 	for body, want := range map[string][]string{
 		"": nil,
 		"locations: [{name: eastus}]": {
-			"profileDefaults.steering: observe", "geo.learn: observe", "defaultBackend.hostHeader: backend",
+			"profileDefaults.steering: observe", "geo.learn: observe",
 		},
 		formerApp: {
 			"profileDefaults.steering: observe", "geo.learn: observe",
@@ -76,7 +75,7 @@ func TestMigrationWritesKeys(t *testing.T) {
 		},
 		noGatewayKeys + "locations: [{name: eastus}]\nprofiles: [{name: www, steering: apply}]\n" +
 			"apis: [{name: a, path: /a, secondAttempt: true}, {name: b, path: /b, serviceUrl: 'https://b.example'}]": {
-			"defaultBackend.secondAttempt: false", "apis[a].hostHeader: backend", "apis[b].secondAttempt: false",
+			"apis[a].hostHeader: backend", "apis[b].secondAttempt: false",
 		},
 		"profiles: [{name: a, trafficRoutingMethod: Weighted, endpoints: [{name: a, target: 192.0.2.1}, " +
 			"{name: b, target: 192.0.2.2, monitorConfig: {protocol: TCP, intervalInSeconds: 8}}, " +

@@ -2,7 +2,6 @@ package configs
 
 import (
 	"bytes"
-	"cmp"
 	"slices"
 	"strconv"
 
@@ -25,7 +24,6 @@ func (b *Bundle) formerDefaults() []formerDefault {
 	if len(b.doc.Locations) > 0 || b.doc.usesGateways() {
 		m.addIf(b.doc.ProfileDefaults.Steering == "", "", "profileDefaults.steering", "observe")
 		m.addIf(b.doc.Geo.Learn == "", "", "geo.learn", "observe")
-		m.defaultBackend()
 	}
 	for i := range b.doc.Backends {
 		m.backend(&b.doc.Backends[i])
@@ -67,15 +65,6 @@ func (m *migration) gatewayProfile() *ProfileDocument {
 		}
 	}
 	return nil
-}
-
-// defaultBackend covers the requests that match no API.
-func (m *migration) defaultBackend() {
-	matchesAll := func(a APIDocument) bool { return len(a.Hosts) == 0 && cmp.Or(a.Path, "/") == "/" }
-	if d := &m.doc.DefaultBackend; !slices.ContainsFunc(m.doc.APIs, matchesAll) {
-		m.addIf(d.HostHeader == "", "", "defaultBackend.hostHeader", "backend")
-		m.addIf(d.SecondAttempt == nil && m.steers, "", "defaultBackend.secondAttempt", false)
-	}
 }
 
 func (m *migration) backend(d *BackendDocument) {

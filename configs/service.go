@@ -116,9 +116,6 @@ type Service struct {
 	RetryBudget  int                  // backend.Config.RetryBudget
 	Secrets      []string             // sorted, distinct names of the secrets that the document refers to
 
-	HostHeader    backend.HostHeader // for gateway.backend in the node file
-	SecondAttempt bool               // likewise
-
 	BackendSecrets map[string][]string // sorted, distinct secrets of each backend that has any, including those in named values
 	SecretPlaces   map[string][]string // up to 16 key paths that refer to each secret
 

@@ -68,8 +68,6 @@ type ServiceDocument struct {
 	Policies *PoliciesDocument `json:"policies,omitempty"`
 	// HTTP APIs that the gateways serve. Requests are matched to an API by host and path.
 	APIs []APIDocument `json:"apis,omitempty" rule:"items=1000"`
-	// Settings for the requests that match no API, which go to gateway.backend in the node file.
-	DefaultBackend DefaultBackendDocument `json:"defaultBackend,omitzero"`
 	// Groups of APIs that consumers can subscribe to.
 	Products []ProductDocument `json:"products,omitempty" rule:"items=1000"`
 	// Ports on which the gateways proxy TCP connections or UDP datagrams.

@@ -47,7 +47,6 @@ func OtherChanges(b, next *configs.Bundle) []string {
 		{"hostnames", "hostname"},
 		{"dnssec", "dnssec"},
 		{"updates", "update key"},
-		{"defaultBackend", "defaultBackend"},
 		{"profileDefaults", "profileDefaults"},
 		{"primaryNode", "primaryNode"},
 		{"nodeKeys", "node key"},

@@ -4,9 +4,9 @@ def keep_former_defaults:
   | .generatedNames = "all"
   | .profileDefaults.steering = "observe"
   | .geo.learn //= "observe"
-  | (.defaultBackend, (.backends[] | select(.url // "" | startswith("http://")))).hostHeader = "backend"
+  | (.backends[] | select(.url // "" | startswith("http://"))).hostHeader = "backend"
   | (.profiles[] | select(.name == "contoso")).monitorConfig.path = "/status-0123456789abcdef"
   | (.profiles[] | select(.name == "smtp")).monitorConfig.timeoutInSeconds = 10
-  | if any(.profiles[]; .steering == "apply") then (.defaultBackend, .apis[]).secondAttempt = false else . end;
+  | if any(.profiles[]; .steering == "apply") then .apis[].secondAttempt = false else . end;
 
 if .edition == 2 then . else keep_former_defaults end | del(.notifications[]?.groupBy)

@@ -13,10 +13,9 @@ cat >> alone-service.yaml << END
 generatedNames: all
 profileDefaults: {steering: observe}
 geo: {learn: observe}
-defaultBackend: {hostHeader: backend}
 END
 if [ -d alone-teams ]; then # one of its profiles has steering: apply
-  sed -i -E 's/(, backend: sticky(-1)?|^defaultBackend: \{hostHeader: backend)/\1, secondAttempt: false/' \
+  sed -i -E 's/(, backend: sticky(-1)?)/\1, secondAttempt: false/' \
     alone-service.yaml alone-teams/*.yaml
 fi
 [ "$release" != 0.5.0 ] || sed -i 's/^    port     = 25$/&\n    timeout_in_seconds = 10/' "$unpacked/terraform/main.tf"

@@ -18,10 +18,8 @@ type Config struct {
 	APIs       []API
 	Backends   backend.Config
 	Program    *policy.Program // optional policies of the scope above all APIs; its on-error runs for requests that match no API
-	Default    string          // optional backend for requests that match no API
+	Default    string          // optional backend for requests that match no API; it receives the client's Host
 
-	// SecondAttempt is like that of an API, for requests that match none.
-	SecondAttempt bool
 	// LeadsToGateways reports whether a host name resolves to the service's own gateways. It may be nil.
 	LeadsToGateways func(host string) bool
 

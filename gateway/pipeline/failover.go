@@ -145,7 +145,7 @@ func (h *host) Relay(t *backend.Target, body []byte, optional bool) bool {
 
 // repeatable returns r if the request's API allows second attempts, and otherwise nil.
 func (x *exchange) repeatable(r backend.Repeatable) backend.Repeatable {
-	if x.api != nil && x.api.config.SecondAttempt || x.api == nil && x.g.config.SecondAttempt {
+	if x.api == nil || x.api.config.SecondAttempt {
 		return r
 	}
 	return nil

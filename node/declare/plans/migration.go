@@ -28,7 +28,7 @@ func checkMigration(before, g *snapshot.Generation) []safety.Violation {
 	return []safety.Violation{{Rule: catalogue.CheckMigration, Text: fmt.Sprintf(
 		"the upgrade has added keys to the plan that keep what backends and clients see, and this change would remove them. "+
 			"Add these keys, with these values or with others of your choice: %s. "+
-			"To export the plan with all of them, run: meridian plan show --out DIR", strings.Join(keys, ", "))}}
+			"To see the plan with all of them, export it to a new directory with: meridian plan show --out DIR", strings.Join(keys, ", "))}}
 }
 
 // continueMigration makes checkMigration protect g if it protects before, which may be nil.

@@ -26,7 +26,7 @@ func PipelineOf(s *configs.Service, c *nodefile.Node) pipeline.Config {
 	out := pipeline.Config{
 		Deployment: deploymentOf(s, c), Program: s.Policies, APIs: slices.Clone(s.APIs), Services: s.PoolHealth,
 		Backends:        backend.Config{Backends: backendsAt(s, c.Location), Pools: s.Pools, RetryBudget: s.RetryBudget},
-		LeadsToGateways: s.LeadsToGateways, SecondAttempt: s.SecondAttempt, Listened: listenedAt(s, c.Location),
+		LeadsToGateways: s.LeadsToGateways, Listened: listenedAt(s, c.Location),
 	}
 	for _, r := range s.Regions {
 		if r.Name != c.Location {
@@ -36,7 +36,7 @@ func PipelineOf(s *configs.Service, c *nodefile.Node) pipeline.Config {
 	}
 	if u := c.Gateway.Backend; u != nil {
 		out.Default = NodeFileBackend
-		own := backend.Backend{Name: NodeFileBackend, URL: u, HostHeader: out.HostHeaderFor(u, s.HostHeader)}
+		own := backend.Backend{Name: NodeFileBackend, URL: u, HostHeader: out.HostHeaderFor(u, backend.HostByScheme)}
 		out.Backends.Backends = append(out.Backends.Backends, own)
 	}
 	for i := range out.APIs {
