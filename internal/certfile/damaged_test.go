@@ -9,6 +9,7 @@ func TestDamagedBlockInAChain(t *testing.T) {
 	const block = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n"
 	for name, second := range map[string]string{
 		"indented":       "  " + strings.ReplaceAll(block, "\n", "\n  "),
+		"pasted":         "\u00a0" + block,
 		"truncated":      block[:34],
 		"no-break space": strings.Replace(block, "AAAA", "AA\u00a0AA", 1),
 	} {

@@ -49,13 +49,14 @@ func CheckBlocks(data []byte) error {
 // checkComplete returns an error if encoding/pem would skip a damaged block, which leaves a gap in the chain.
 func checkComplete(chain []byte) error {
 	const begin = "-----BEGIN "
-	line := 1
+	line, startsLine := 1, true
 	for i, part := range bytes.Split(chain, []byte(begin)) {
 		block, _ := pem.Decode(append([]byte(begin), part...))
-		if i > 0 && block == nil {
+		if i > 0 && (block == nil || !startsLine) {
 			return fmt.Errorf("the PEM block on line %d is incomplete, indented or has special characters", line)
 		}
 		line += bytes.Count(part, []byte("\n"))
+		startsLine = len(part) == 0 || bytes.HasSuffix(part, []byte("\n"))
 	}
 	return nil
 }
