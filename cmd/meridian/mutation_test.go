@@ -88,7 +88,7 @@ func clusterAnswers() map[string]any {
 			Rejected: &api.PlanRejected{Node: "a-1", File: "/etc/s.yaml", Since: now, Why: "/etc/s.yaml:8:10: ttl: minus"},
 			Nodes:    []api.PlanNode{{Name: "b-1", Location: "westeurope", Version: &version, Current: true, Reachable: true}},
 		},
-		"GET /v1/plan/document":    api.Bundle{Version: &version, Document: good},
+		"GET /v1/plan/document":    api.Bundle{Version: &version, Document: planDocument},
 		"GET /v1/plan/history":     api.PlanHistory{Plans: []api.PlanEntry{{Version: version, At: now, Writer: "a-1", By: "token:alice", Reason: "more ttl"}}},
 		"GET /v1/plan/diff":        api.PlanDiff{From: version, To: version, Answers: api.AnswerChanges{Groups: 7, Profiles: []api.ProfileChange{{Name: "shop", Kind: "changed", Groups: 2, Examples: []api.AnswerChange{{Client: "203.0.113.0/24", Before: "a", After: "b"}}}}}, Document: "-ttl: 1\n+ttl: 2\n"},
 		"GET /v1/nodes":            api.Nodes{Nodes: []api.Node{{ID: "00ff", Name: "a-1", Location: "westus2", State: "active", Member: "alive", Primary: true, Roles: []string{"dns", "admin"}, Plan: "1.42.ab", Version: "v1"}}},
@@ -297,6 +297,9 @@ func TestTokenSent(t *testing.T) {
 		t.Errorf("token in the clear: got exit %d, %q", code, errs)
 	}
 }
+
+// planDocument is a plan as a node returns it.
+const planDocument = `{"name":"shop","zone":"gtm.test","nameServers":[{"name":"a.example.net"},{"name":"b.example.net"}]}`
 
 // TestPlanFiles checks that "plan apply" sends the original text, its files and the
 // active version, and that the output of "plan show --out" can be read again.

@@ -38,7 +38,7 @@ func libraries() []library {
 		{path: "k8s.io/client-go/tools/clientcmd", in: "internal/kube"},
 		{path: "github.com/google/renameio", in: "*"},
 		{path: "github.com/hashicorp/golang-lru/v2", in: "*"},
-		{path: "golang.org/x/time/rate", in: "admin"},
+		{path: "golang.org/x/time/rate", in: "admin cmd/meridian/zonecompare"},
 		{path: "github.com/coreos/go-systemd/v22/daemon", in: "cmd/meridian/daemon"},
 		{path: "github.com/agnivade/levenshtein", in: "configs/yamldoc"},
 		{path: "github.com/hashicorp/memberlist", in: "cluster"},

@@ -78,10 +78,10 @@ func TestNeverChosenIsReported(t *testing.T) {
 profiles:
   - name: shop
     endpoints:
-      - {name: north, target: 192.0.2.1, endpointLocation: north, alwaysServe: Enabled}
-      - {name: inner, target: 192.0.2.2, endpointLocation: inner, alwaysServe: Enabled}
-      - {name: west, target: 192.0.2.3, endpointLocation: west, alwaysServe: Enabled}
-      - {name: east, target: 192.0.2.4, endpointLocation: east, alwaysServe: Enabled}
+      - {name: north, target: 192.0.2.1, location: north, alwaysServe: Enabled}
+      - {name: inner, target: 192.0.2.2, location: inner, alwaysServe: Enabled}
+      - {name: west, target: 192.0.2.3, location: west, alwaysServe: Enabled}
+      - {name: east, target: 192.0.2.4, location: east, alwaysServe: Enabled}
 `)
 	const want = "location inner is never chosen by profile shop"
 	c := w.config(t)

@@ -27,7 +27,7 @@ backends:
 
 // A URL could match a backend of the document, and the API would then send that backend's credentials.
 func TestHostHeaderDoesNotChangeTheBackendOfAnAPI(t *testing.T) {
-	s := &configs.Service{HostHeader: backend.HostByScheme, APIs: []pipeline.API{{HostHeader: backend.HostByScheme}, {}}}
+	s := &configs.Service{APIs: []pipeline.API{{HostHeader: backend.HostByScheme}, {}}}
 	u := &url.URL{Scheme: "http", Host: "10.0.0.1"}
 	got := PipelineOf(s, &nodefile.Node{Gateway: &nodefile.Gateway{Backend: u}}).APIs
 	if got[0].Backend != NodeFileBackend || got[1].Backend != NodeFileBackend {
