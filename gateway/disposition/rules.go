@@ -57,7 +57,7 @@ func rules() [numReasons]rule {
 		text: "only one location may be active, and {node} reaches no gateway that serves it",
 	}, {
 		anyOf: withdrawn, when: AnswerElsewhere | Stopping, unless: Direct | Active,
-		action: Relay, reason: ReasonStopping, code: "node_stopping", traits: late | lastResorts,
+		action: Relay, reason: ReasonStopping, code: "node_stopping", traits: late | lastResorts | probeNotReady,
 		text: "{node} is stopping",
 	}, {
 		anyOf: Unassigned, when: AnswerElsewhere, unless: Direct | Active,
