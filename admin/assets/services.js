@@ -55,5 +55,5 @@ export function serviceSection({ status, locations, canChange, canChangeAll }) {
   return section("Services", paged("services", found, pageSize, (rows) => table("Services by location", columns, rows.map((s) => [
     h("a", { href: link("service", { name: s.profile }) }, s.host), ...used.map((l) => stateCell(s, l.id)), steering(s) ?? "–",
   ]), "No service matches.")),
-  [(services.length > 1 || search) && searchField(), steered && canChangeAll && toggleSteering(null, !hasStop("service"), " all steering")]);
+  [(services.length > 1 || search) && searchField(), steered && canChangeAll && toggleSteering(null, !hasStop("service"))]);
 }
