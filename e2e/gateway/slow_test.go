@@ -75,8 +75,10 @@ apis: [{name: b, path: /, backend: b}]
 	t.Logf("%d at once, closed within %v; %d MiB at most, %d more than before", most, closed, peak>>20, (peak-before)>>20)
 	// The limit applies to the node's total, because connections reuse memory that
 	// startup has freed. Each connection gets 64 KiB, enough for a request header or
-	// for a piece of a body plus two connection buffers. The rest is for the node.
-	if bound := slowConnections*64<<10 + 31<<20; peak > bound {
+	// for a piece of a body plus two connection buffers. The rest is for the node and
+	// its location data.
+	const nodeMemory, locationData = 31 << 20, 7 << 20
+	if bound := slowConnections*64<<10 + nodeMemory + locationData; peak > bound {
 		t.Errorf("with %d slow connections the node had %d MiB, want at most %d", slowConnections, peak>>20, bound>>20)
 	}
 }
