@@ -274,7 +274,7 @@ func TestDashboard(t *testing.T) {
 // region has a hostile name, and is so close to the second that their map labels compete.
 func startDashboardCluster(t *testing.T) *harness.Cluster {
 	t.Helper()
-	c := harness.NewCluster(t, harness.ClusterOptions{TTL: 1, Extra: dashboardAPIs})
+	c := harness.NewCluster(t, harness.ClusterOptions{TTL: 1, Extra: dashboardAPIs + "geo: {learn: observe}\n"}) // no random answers
 	third := c.Regions[2]
 	for _, r := range c.Regions {
 		hosttest.Write(t, r.Dir, "orders.xml", dashboardPolicies)

@@ -181,6 +181,12 @@ func (u *upgradeCluster) upgrade(t *testing.T, n *upgradeNode) {
 	n.binary = "meridian"
 	u.start(t, n)
 	u.awaitAnswer(t, "blog", u.europe.address)
+	for _, server := range u.nodes {
+		hosttest.Eventually(t, 30*time.Second, "shop leaving West Europe at "+server.location, func() (bool, string) {
+			got, err := server.resolve("shop", u.europe.subnet)
+			return err == nil && got != u.europe.address, fmt.Sprint(got, err)
+		})
+	}
 	n.restarting.Store(false)
 }
 
@@ -266,12 +272,14 @@ func (u *upgradeCluster) startClients(t *testing.T) (stop func()) {
 // checkAnswers checks the answers of one name server. Only a node that is restarting may give none.
 func (u *upgradeCluster) checkAnswers(n *upgradeNode) error {
 	for _, name := range []string{"shop", "ledger"} {
-		restarting := n.restarting.Load()
+		restarting, europeRestarting := n.restarting.Load(), u.europe.restarting.Load()
 		got, err := n.resolve(name, n.subnet)
 		switch {
 		case err != nil && (restarting || n.restarting.Load()):
 		case err != nil:
 			return fmt.Errorf("resolving %s at %s: %w", name, n.location, err)
+		case name == "shop" && europeRestarting:
+			// A stopping gateway of 0.6.0 relays the check to another location, where it passes.
 		case name == "shop" && got == u.europe.address:
 			return fmt.Errorf("%s sends shop to West Europe, where its check fails", n.location)
 		case name == "ledger" && got != u.europe.backend.Addr():

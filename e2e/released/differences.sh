@@ -25,4 +25,4 @@ for document in "$expected"/plans/*/service.json; do
 done
 
 # upgrade.sh edits the file of the node alone, which becomes its next plan.
-differs "0.4.0 0.5.0 0.6.0" includes.txt sed 's/"1.2.1bd28fe17fae"/"1.3.f10f8d4b183c"/'
+differs "0.4.0 0.5.0 0.6.0" includes.txt sed 's/"1.2.1bd28fe17fae"/"1.3.7de9e5054c3a"/'
