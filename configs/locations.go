@@ -430,8 +430,8 @@ func (c *locationCompiler) disableIdleLocations() int {
 }
 
 // listsOwnServers reports whether a location has gateways that are not load balancers for Meridian's.
-func (d *LocationDocument) listsOwnServers() bool {
-	return slices.ContainsFunc(d.Gateways, func(g GatewayDocument) bool { return !g.LoadBalancer })
+func (l *LocationDocument) listsOwnServers() bool {
+	return slices.ContainsFunc(l.Gateways, func(g GatewayDocument) bool { return !g.LoadBalancer })
 }
 
 // usesGateways reports whether the document has anything that Meridian's gateways serve.

@@ -321,7 +321,8 @@ func (c *upgradeClient) request(ctx context.Context) error {
 	if c.method == http.MethodPost {
 		body = strings.NewReader("an order")
 	}
-	request, err := http.NewRequestWithContext(ctx, c.method, fmt.Sprintf("http://%s:8080/orders", c.gateway.address), body)
+	url := "http://" + netip.AddrPortFrom(c.gateway.address, 8080).String() + "/orders"
+	request, err := http.NewRequestWithContext(ctx, c.method, url, body)
 	if err != nil {
 		return err
 	}

@@ -118,13 +118,6 @@ func noFailures(t *testing.T, e effect) {
 	}
 }
 
-// drains expects no failure but the end of one WebSocket, which cannot outlive its node.
-func drains(t *testing.T, e effect) {
-	if len(e.failed) != 1 || e.failed[0].source != overWebSocket {
-		noFailures(t, e)
-	}
-}
-
 func staysInDNS(t *testing.T, e effect) {
 	if len(e.moved) > 0 {
 		t.Errorf("DNS answers moved clients to another region: %s", e.moved.describe(e.start))

@@ -93,7 +93,7 @@ func (l *Login) RoundTrip(r *http.Request) (*http.Response, error) {
 	result := make(chan error)
 	go func() {
 		var err error
-		resp, err = l.transport.RoundTrip(r)
+		resp, err = l.transport.RoundTrip(r) //nolint:bodyclose // the caller closes it, or else the code below
 		select {
 		case result <- err:
 		case <-ctx.Done():

@@ -66,4 +66,3 @@ func (f *mergedLayers) pointSource(known fact) string {
 		return "country"
 	}
 }
-

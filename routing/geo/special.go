@@ -64,4 +64,3 @@ func unnamedSpecial(list string, facts, times steps) steps {
 	withoutFacts := patch(specialSteps(list).all(), flatten(named, func(_, inner uint32) uint32 { return inner }), erase)
 	return stepsOf(patch(withoutFacts, times, erase))
 }
-
