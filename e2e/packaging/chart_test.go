@@ -117,7 +117,7 @@ func TestChartVariants(t *testing.T) {
 			{"Service/meridian-nodes spec ports 4 name", "metrics"},
 		},
 		"--set=edition=2": {
-			{gateway + "template spec terminationGracePeriodSeconds", "195"},
+			{gateway + "template spec terminationGracePeriodSeconds", "255"},
 			{core + "template spec terminationGracePeriodSeconds", "135"},
 		},
 		"--set=gateway.lateRequestTimeout=20": {
@@ -128,7 +128,7 @@ func TestChartVariants(t *testing.T) {
 			{"Service/meridian-cluster spec publishNotReadyAddresses", "true"},
 			{"Service/meridian-dns metadata annotations argocd.argoproj.io/sync-options", "ServerSideApply=true"},
 			{gateway + "replicas", "absent"},
-			{gateway + "template spec terminationGracePeriodSeconds", "195"},
+			{gateway + "template spec terminationGracePeriodSeconds", "255"},
 			{gateway + "template spec containers 0 env 2 name", "EXTRA"},
 			{gateway + "template spec nodeSelector pool", "edge"},
 			{gateway + "template metadata labels app.kubernetes.io/component", "gateway"},
