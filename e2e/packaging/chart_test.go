@@ -117,7 +117,7 @@ func TestChartVariants(t *testing.T) {
 			{"Service/meridian-nodes spec ports 4 name", "metrics"},
 		},
 		"--set=edition=2": {
-			{gateway + "template spec terminationGracePeriodSeconds", "255"},
+			{gateway + "template spec terminationGracePeriodSeconds", "195"},
 			{core + "template spec terminationGracePeriodSeconds", "135"},
 		},
 		"--set=gateway.lateRequestTimeout=20": {
