@@ -13,8 +13,9 @@ import (
 	"meridian/routing"
 )
 
-// quickMonitor detects a failure within three seconds.
-const quickMonitor = "monitorConfig: {intervalInSeconds: 1, timeoutInSeconds: 1, toleratedNumberOfFailures: 1}"
+// quickMonitor detects a failure within three seconds. Its probes do not overlap.
+const quickMonitor = "monitorConfig: " +
+	"{intervalInSeconds: 1, timeoutInSeconds: 1, toleratedNumberOfFailures: 1, fastInterval: off}"
 
 // withProbes adds the probe role to nodes.
 func withProbes(list []*member) []*member {
