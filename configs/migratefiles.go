@@ -34,7 +34,11 @@ func migrateLatencyFile(data []byte) []byte {
 	if !bytes.ContainsFunc(data, isUnusual) || isValid(data) {
 		return data
 	}
-	text := strings.Map(plainCharacter, string(data))
+	text := string(data)
+	if !strings.Contains(text, "\n") {
+		text = strings.ReplaceAll(text, "\r", "\n")
+	}
+	text = strings.Map(plainCharacter, text)
 	for _, separator := range [][2]string{{",", ","}, {";", ";"}, {"\t", "\t"}, {"，", ","}, {"；", ";"}} {
 		if table := requoteCells(text, separator[0], separator[1]); isValid(table) {
 			return table
@@ -60,14 +64,23 @@ func plainCharacter(r rune) rune {
 func requoteCells(text, from, to string) []byte {
 	blanks := `[\pZ` + strings.Trim("\t", from) + `]*`
 	content := `(?:"((?:[^"]|"")*)"|"(.*?)"|[“”„]([^“”\n]*)[“”]|([^#\n` + from + `]*))`
-	cell := regexp.MustCompile(blanks + content + blanks + `(` + from + `|(?:#.*)?(?:\n|$))`)
+	cell := regexp.MustCompile(blanks + content + blanks + `((?:#N/A)?` + from + `|(?:#.*)?(?:\n|$))`)
+	commentCell := regexp.MustCompile(blanks + content + blanks + `(` + from + `|# ?|\n|$)`)
 	var out bytes.Buffer
-	for _, m := range cell.FindAllStringSubmatch(text, -1) {
-		value := strings.ReplaceAll(m[1]+m[2]+m[3], `""`, `"`) + m[4]
-		if strings.ContainsAny(value, "\"#\n"+to) {
-			value = `"` + strings.ReplaceAll(value, `"`, `""`) + `"`
+	var rewrite func(text string, pattern *regexp.Regexp)
+	rewrite = func(text string, pattern *regexp.Regexp) {
+		for _, m := range pattern.FindAllStringSubmatch(text, -1) {
+			value := strings.ReplaceAll(m[1]+m[2]+m[3], `""`, `"`) + m[4]
+			if strings.ContainsAny(value, "\"#\n"+to) {
+				value = `"` + strings.ReplaceAll(value, `"`, `""`) + `"`
+			}
+			if out.WriteString(value); pattern == cell && strings.HasPrefix(m[5], "#") {
+				rewrite(m[5], commentCell) // the header may be commented out
+			} else {
+				out.WriteString(strings.ReplaceAll(m[5], from, to))
+			}
 		}
-		out.WriteString(value + strings.ReplaceAll(m[5], from, to))
 	}
+	rewrite(text, cell)
 	return out.Bytes()
 }

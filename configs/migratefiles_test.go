@@ -15,8 +15,12 @@ func TestMigrateLatencyFile(t *testing.T) {
 		"full-width commas":    {"client，location，ms\nUS-WA，West Europe，12.5\n", plain},
 		"blanks after a quote": {"client,location,ms\n\"US-WA\" ,\u00a0\"West Europe\",12.5\n", plain},
 		"a stray CR":           {"client,location,ms\nUS-WA\r,West Europe,12.5\n", plain},
-		"a decimal comma":      {"DE,east,“12,5” # “near”, \"\n", "DE,east,\"12,5\"# “near”, \"\n"},
-		"tabs":                 {"DE\t \"east\" \t1\n", "DE\teast\t1\n"},
+		"a decimal comma":      {"DE,east,“12,5” # “near”, \"\n", "DE,east,\"12,5\"# near,\"\"\"\"\n"},
+		"only CR":              {"client,location,ms\rUS\u2011WA,West Europe,12.5\r", plain},
+		"a header in a comment": {
+			"# “client”,note,location,ms\nDE,#N/A,“east”,1\n", "# client,note,location,ms\nDE,#N/A,east,1\n",
+		},
+		"tabs": {"DE\t \"east\" \t1\n", "DE\teast\t1\n"},
 		"stray quotes": {
 			"client;location;ms;note\nDE;east;1;19\" rack\nFR;east;2;\"a \"b\" c\"",
 			"client;location;ms;note\nDE;east;1;\"19\"\" rack\"\nFR;east;2;\"a \"\"b\"\" c\"",
