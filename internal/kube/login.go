@@ -1,6 +1,7 @@
 package kube
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -12,7 +13,9 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
+	"syscall"
 	"time"
 
 	"k8s.io/client-go/rest"
@@ -54,7 +57,9 @@ func (c Config) Login() (*Login, error) {
 type Login struct {
 	Server    *url.URL
 	Namespace string // namespace of the pod or the kubeconfig context
-	transport http.RoundTripper
+
+	transport     http.RoundTripper
+	pluginTimeout time.Duration
 }
 
 // keepAliveIdle is how long a connection may be silent before TCP checks it.
@@ -79,7 +84,7 @@ func newLogin(config *rest.Config, namespace string) (*Login, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Login{server, namespace, transport}, nil
+	return &Login{server, namespace, transport, time.Minute}, nil
 }
 
 // RoundTrip sends a request on a new connection. It returns when the request's context ends, even
@@ -92,6 +97,7 @@ func (l *Login) RoundTrip(r *http.Request) (*http.Response, error) {
 	var resp *http.Response
 	result := make(chan error)
 	go func() {
+		defer time.AfterFunc(l.pluginTimeout, killPlugins).Stop()
 		var err error
 		resp, err = l.transport.RoundTrip(r) //nolint:bodyclose // the caller closes it, or else the code below
 		select {
@@ -107,6 +113,23 @@ func (l *Login) RoundTrip(r *http.Request) (*http.Response, error) {
 		return resp, err
 	case <-ctx.Done():
 		return nil, ctx.Err()
+	}
+}
+
+// pluginMarker is in the environment of this process's credential plugins, and of the programs that they start.
+func pluginMarker() clientcmdapi.ExecEnvVar {
+	return clientcmdapi.ExecEnvVar{Name: "MERIDIAN_PLUGIN_PARENT", Value: strconv.Itoa(os.Getpid())}
+}
+
+// killPlugins ends the credential plugins. client-go has no timeout for them, and one that hangs blocks all requests.
+func killPlugins() {
+	marker := pluginMarker()
+	files, _ := filepath.Glob("/proc/[0-9]*/environ") // the pattern is valid
+	for _, file := range files {
+		if env, _ := os.ReadFile(file); bytes.Contains(env, []byte(marker.Name+"="+marker.Value+"\x00")) {
+			pid, _ := strconv.Atoi(filepath.Base(filepath.Dir(file)))
+			_ = syscall.Kill(pid, syscall.SIGKILL) // it may have ended meanwhile
+		}
 	}
 }
 
@@ -160,6 +183,7 @@ func readKubeconfig(path, context string) (*Login, error) {
 	}
 	if plugin := config.ExecProvider; plugin != nil {
 		plugin.StdinUnavailable = true // a node cannot answer prompts
+		plugin.Env = append(plugin.Env, pluginMarker())
 		if _, err := exec.LookPath(plugin.Command); err != nil {
 			return nil, fmt.Errorf("credential plugin: %w", err)
 		}

@@ -128,3 +128,22 @@ func TestHungCredentialPlugin(t *testing.T) {
 		t.Errorf("got %q, want %q", got, errTimeout)
 	}
 }
+
+func TestHungCredentialPluginIsKilled(t *testing.T) {
+	c, _ := pluginCluster(t, `[ -e hung ] || { touch hung; sleep 600; }
+echo '{"apiVersion": "client.authentication.k8s.io/v1beta1", "kind": "ExecCredential", "status": {"token": "second"}}'
+`)
+	l, err := c.Login()
+	if err != nil {
+		t.Fatal(err)
+	}
+	l.pluginTimeout = 2 * time.Second
+	resp, err := l.RoundTrip(httptest.NewRequestWithContext(t.Context(), http.MethodGet, l.Server.String(), nil))
+	if err == nil {
+		resp.Body.Close()
+		t.Fatal("the request succeeded although its plugin hung")
+	}
+	if got := sentToken(t.Context(), c); got != "second" {
+		t.Errorf("after %q, the next request got %q, want the token of a new run", err, got)
+	}
+}
