@@ -143,9 +143,9 @@ func (h *host) Relay(t *backend.Target, body []byte, optional bool) bool {
 	return relayer != nil && relayer.Relay(offer)
 }
 
-// repeatable returns r if the request's API allows second attempts, and otherwise nil.
+// repeatable returns r if the request has an API that allows second attempts, and otherwise nil.
 func (x *exchange) repeatable(r backend.Repeatable) backend.Repeatable {
-	if x.api == nil || x.api.config.SecondAttempt {
+	if x.api != nil && x.api.config.SecondAttempt {
 		return r
 	}
 	return nil
