@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"meridian/e2e/harness"
+	"meridian/gateway/headers"
 	"meridian/internal/testing/hosttest"
 )
 
@@ -27,7 +28,7 @@ const (
 	previousRelease = "0234aa85"
 	// localTTL is the TTL that init --local writes.
 	localTTL = 5 * time.Second
-	// brokenPath fails in West Europe only.
+	// brokenPath fails if it is requested from the gateway of West Europe, even if that relays it.
 	brokenPath = "/shop/health"
 )
 
@@ -146,6 +147,8 @@ func (n *upgradeNode) startBackend(t *testing.T, wantOwnHost bool) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	europe, guard := http.Header{}, headers.NewLoopGuard("westeurope-1", "westeurope")
+	guard.Mark(europe)
 	var reported sync.Once
 	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if isOwn := r.Host == n.backend.String(); isOwn != wantOwnHost {
@@ -153,7 +156,8 @@ func (n *upgradeNode) startBackend(t *testing.T, wantOwnHost bool) {
 				t.Errorf("%s: got Host %q for %s, want the backend's address: %t", n.location, r.Host, r.URL, wantOwnHost)
 			})
 		}
-		if n.location == "westeurope" && r.URL.Path == brokenPath {
+		passed := r.Header.Get("Via") + r.Header.Get("Cdn-Loop")
+		if r.URL.Path == brokenPath && strings.Contains(passed, europe.Get("Cdn-Loop")) {
 			w.WriteHeader(http.StatusInternalServerError)
 		}
 	})}
@@ -181,12 +185,6 @@ func (u *upgradeCluster) upgrade(t *testing.T, n *upgradeNode) {
 	n.binary = "meridian"
 	u.start(t, n)
 	u.awaitAnswer(t, "blog", u.europe.address)
-	for _, server := range u.nodes {
-		hosttest.Eventually(t, 30*time.Second, "shop leaving West Europe at "+server.location, func() (bool, string) {
-			got, err := server.resolve("shop", u.europe.subnet)
-			return err == nil && got != u.europe.address, fmt.Sprint(got, err)
-		})
-	}
 	n.restarting.Store(false)
 }
 
@@ -272,14 +270,12 @@ func (u *upgradeCluster) startClients(t *testing.T) (stop func()) {
 // checkAnswers checks the answers of one name server. Only a node that is restarting may give none.
 func (u *upgradeCluster) checkAnswers(n *upgradeNode) error {
 	for _, name := range []string{"shop", "ledger"} {
-		restarting, europeRestarting := n.restarting.Load(), u.europe.restarting.Load()
+		restarting := n.restarting.Load()
 		got, err := n.resolve(name, n.subnet)
 		switch {
 		case err != nil && (restarting || n.restarting.Load()):
 		case err != nil:
 			return fmt.Errorf("resolving %s at %s: %w", name, n.location, err)
-		case name == "shop" && europeRestarting:
-			// A stopping gateway of 0.6.0 relays the check to another location, where it passes.
 		case name == "shop" && got == u.europe.address:
 			return fmt.Errorf("%s sends shop to West Europe, where its check fails", n.location)
 		case name == "ledger" && got != u.europe.backend.Addr():

@@ -46,7 +46,9 @@ func slowHTTP(t *testing.T, path string, words []string) {
 	}))
 	file := strings.Replace(harness.GatewayNode("West US", "127.0.0.1:0", harness.ClosedAddress), "gateway: {",
 		"gateway: {limits: {stallTimeout: 6s}, ", 1)
+	// The memory bound below is about connections, so the overrides replace the location data.
 	n, url := harness.ServeGateway(t, file, harness.APIService("West US", fmt.Sprintf(`
+geo: {overrides: [{cidr: 0.0.0.0/0, code: DE, location: West US}, {cidr: "::/0", code: DE, location: West US}]}
 backends: [{name: b, url: %q}]
 apis: [{name: b, path: /, backend: b}]
 `, backend)))
@@ -75,10 +77,8 @@ apis: [{name: b, path: /, backend: b}]
 	t.Logf("%d at once, closed within %v; %d MiB at most, %d more than before", most, closed, peak>>20, (peak-before)>>20)
 	// The limit applies to the node's total, because connections reuse memory that
 	// startup has freed. Each connection gets 64 KiB, enough for a request header or
-	// for a piece of a body plus two connection buffers. The rest is for the node and
-	// its location data.
-	const nodeMemory, locationData = 31 << 20, 7 << 20
-	if bound := slowConnections*64<<10 + nodeMemory + locationData; peak > bound {
+	// for a piece of a body plus two connection buffers. The rest is for the node.
+	if bound := slowConnections*64<<10 + 31<<20; peak > bound {
 		t.Errorf("with %d slow connections the node had %d MiB, want at most %d", slowConnections, peak>>20, bound>>20)
 	}
 }
