@@ -32,6 +32,14 @@ type ChangeOptions struct {
 	AllowedAddresses []string `json:",omitempty"`
 }
 
+// NewChange describes a change that a node accepts now. Reached is true until the caller waits for other nodes.
+func (t ChangeOptions) NewChange(kind, object, node string) Change {
+	return Change{
+		Kind: kind, Object: object, At: time.Now().UTC(), By: t.By, Reason: t.Reason,
+		Node: node, Wait: t.Wait, DryRun: t.DryRun, Reached: true,
+	}
+}
+
 // Reason is the body of mutating calls that have no other content.
 type Reason struct {
 	Reason string       `json:"reason,omitempty" maxLength:"1024"`

@@ -42,10 +42,7 @@ func (e *entry) due() time.Time {
 	if !e.asked() {
 		return time.Time{}
 	}
-	if e.families[0].due.Before(e.families[1].due) {
-		return e.families[0].due
-	}
-	return e.families[1].due
+	return slices.MinFunc([]time.Time{e.families[0].due, e.families[1].due}, time.Time.Compare)
 }
 
 // denied reports whether the entry still has cached addresses that a DNS server has since reported

@@ -112,10 +112,8 @@ const gossipKeyBytes = 32
 // ChangeKeys adds, activates, removes or rotates a gossip key on all nodes. Each step
 // starts only after every registered node has completed the previous one.
 func (g *GossipKeys) ChangeKeys(ctx context.Context, o api.KeyOrder, t api.ChangeOptions) (api.Change, error) {
-	out := api.Change{
-		Kind: "cluster", Object: "cluster/keys", Value: o.Do, At: time.Now().UTC(), By: t.By, Reason: t.Reason,
-		Node: g.node, Wait: t.Wait, DryRun: t.DryRun, Reached: true,
-	}
+	out := t.NewChange("cluster", "cluster/keys", g.node)
+	out.Value = o.Do
 	if g.standalone {
 		return out, api.Errorf(api.Conflict, "this node has no gossip keys because its node file has no cluster section")
 	}

@@ -114,10 +114,9 @@ func (s *Service) checkUnused(id string) error {
 }
 
 func (s *Service) newChange(name string, t api.ChangeOptions) api.Change {
-	return api.Change{
-		ID: "session-" + strings.ToLower(rand.Text()[:12]), Kind: "token", Object: "session/" + name, At: time.Now().UTC(),
-		By: t.By, Reason: t.Reason, Node: s.opts.Node, Wait: t.Wait, DryRun: t.DryRun, Reached: true,
-	}
+	out := t.NewChange("token", "session/"+name, s.opts.Node)
+	out.ID = "session-" + strings.ToLower(rand.Text()[:12])
+	return out
 }
 
 func (s *Service) describe(c *configs.SignIn, v session) api.Session {

@@ -115,10 +115,7 @@ func deliveryError(change api.Change) error {
 // Change applies edits as one change, and waits for the nodes that t asks for. If the
 // edits are rejected, nothing has changed.
 func (c *Challenges) Change(ctx context.Context, edits []Edit, t api.ChangeOptions) (api.Change, error) {
-	out := api.Change{
-		Kind: "record", Object: "record/" + displayName(edits[0].Name), At: time.Now().UTC(), By: t.By, Reason: t.Reason,
-		Node: c.opts.Node, Wait: t.Wait, DryRun: t.DryRun, Reached: true,
-	}
+	out := t.NewChange("record", "record/"+displayName(edits[0].Name), c.opts.Node)
 	if !edits[0].Delete {
 		out.Value, out.Until = edits[0].Text, api.Instant(out.At.Add(edits[0].Life))
 	}

@@ -37,10 +37,8 @@ func (k *Keys) findZone(zone string) (*snapshot.Live, dnswire.Name, error) {
 }
 
 func (k *Keys) newChange(origin dnswire.Name, property, value string, t api.ChangeOptions) api.Change {
-	out := api.Change{
-		Kind: "dnssec", Object: subject(origin), Property: property, Value: value, At: time.Now().UTC(),
-		By: t.By, Reason: t.Reason, Node: k.opts.Node, Wait: t.Wait, DryRun: t.DryRun, Reached: true,
-	}
+	out := t.NewChange("dnssec", subject(origin), k.opts.Node)
+	out.Property, out.Value = property, value
 	if !t.DryRun {
 		out.ID = "dnssec-" + rand.Text()[:12]
 	}

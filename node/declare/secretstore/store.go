@@ -109,10 +109,7 @@ func (st *Store) origin(key string, t api.ChangeOptions) secret.Origin {
 // commit signs, stores and delivers a new version of a secret or token.
 func (st *Store) commit(ctx context.Context, key string, item Sealed, t api.ChangeOptions) (api.Change, error) {
 	kind, _, _ := strings.Cut(key, "/") // secret or token
-	out := api.Change{
-		Kind: kind, Object: key, At: time.Now().UTC(), By: t.By, Reason: t.Reason,
-		Node: st.opts.Node, Wait: t.Wait, DryRun: t.DryRun, Reached: true,
-	}
+	out := t.NewChange(kind, key, st.opts.Node)
 	if t.DryRun {
 		return out, nil
 	}

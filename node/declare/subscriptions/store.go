@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"sync"
-	"time"
 
 	"meridian/admin/api"
 	"meridian/cluster"
@@ -80,10 +79,7 @@ type editFunc func(s *subscription.Subscription, change *api.Change) error
 
 // commit edits a subscription, stores it and waits for the other nodes.
 func (st *Store) commit(ctx context.Context, name string, t api.ChangeOptions, edit editFunc) (api.Change, error) {
-	change := api.Change{
-		Kind: "subscription", Object: "subscription/" + name, At: time.Now().UTC(), By: t.By, Reason: t.Reason,
-		Node: st.opts.Node, Wait: t.Wait, DryRun: t.DryRun, Reached: true,
-	}
+	change := t.NewChange("subscription", "subscription/"+name, st.opts.Node)
 	delivered, err := st.write(ctx, name, t.Bypass, &change, edit)
 	if delivered == nil {
 		return change, err

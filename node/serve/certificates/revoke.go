@@ -25,10 +25,8 @@ const minRevokeTime = 5 * time.Second
 // RevokeCertificate asks the issuing authority to revoke the certificate in use for a
 // host, and requests a replacement if the plan still has the host.
 func (c *Certificates) RevokeCertificate(ctx context.Context, host string, r api.Revocation, t api.ChangeOptions) (api.Change, error) {
-	out := api.Change{
-		Kind: "certificate", Object: "certificate/" + host, Property: "revocation", Value: cmp.Or(r.ReasonCode, "unspecified"),
-		At: time.Now().UTC(), By: t.By, Reason: t.Reason, Node: c.opts.Node, Wait: t.Wait, DryRun: t.DryRun, Reached: true,
-	}
+	out := t.NewChange("certificate", "certificate/"+host, c.opts.Node)
+	out.Property, out.Value = "revocation", cmp.Or(r.ReasonCode, "unspecified")
 	code, err := api.RevocationCode(out.Value)
 	if err != nil {
 		return out, err

@@ -118,10 +118,8 @@ func (c *Certificates) cleanUp(p *configs.Certificates, now time.Time) {
 
 // RenewCertificate requests an immediate renewal of a host's certificate.
 func (c *Certificates) RenewCertificate(_ context.Context, host string, t api.ChangeOptions) (api.Change, error) {
-	out := api.Change{
-		Kind: "certificate", Object: "certificate/" + host, Property: "renewal", Value: "now", At: time.Now().UTC(), By: t.By, Reason: t.Reason,
-		Node: c.opts.Node, Wait: t.Wait, DryRun: t.DryRun, Reached: true,
-	}
+	out := t.NewChange("certificate", "certificate/"+host, c.opts.Node)
+	out.Property, out.Value = "renewal", "now"
 	p := c.plan()
 	switch {
 	case p == nil:

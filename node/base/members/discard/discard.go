@@ -6,7 +6,6 @@ import (
 	"encoding/hex"
 	"fmt"
 	"slices"
-	"time"
 
 	"meridian/admin/api"
 	"meridian/cluster"
@@ -32,10 +31,9 @@ func (c Command) Run(ctx context.Context, node, confirm string, t api.ChangeOpti
 	}
 	records, missing := c.Records.WrittenBy(ctx, id)
 	sum := sha256.Sum256(fmt.Appendf(nil, "%s %q", id, records))
-	out := api.Discarded{Node: string(id), Confirm: hex.EncodeToString(sum[:4]), Change: api.Change{
-		Kind: "node", Object: "node/" + node, Value: "discarded", At: time.Now().UTC(), By: t.By, Reason: t.Reason,
-		Node: c.Node, Wait: t.Wait, DryRun: t.DryRun, Reached: true, Notes: c.notes(id, missing),
-	}}
+	out := api.Discarded{Node: string(id), Confirm: hex.EncodeToString(sum[:4])}
+	out.Change = t.NewChange("node", "node/"+node, c.Node)
+	out.Change.Value, out.Change.Notes = "discarded", c.notes(id, missing)
 	for _, r := range records {
 		out.Records = append(out.Records, api.DiscardedRecord(r))
 	}
