@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"meridian/e2e/harness"
 	"meridian/internal/testing/envtest"
 	"meridian/internal/testing/hosttest"
 )
@@ -36,6 +37,7 @@ func TestMain(m *testing.M) {
 		fmt.Fprintln(os.Stderr, runGoClient(name, os.Args[1]))
 		os.Exit(1)
 	}
+	harness.CollectRarely()
 	os.Exit(m.Run())
 }
 

@@ -19,9 +19,9 @@ import (
 )
 
 // TestPoolOutliers checks, with the files that init writes, that one bad member is handled in
-// its pool, and that a location is avoided if all its members are bad.
+// its pool, and that a location is avoided if all its members are bad. It runs alone, because
+// other tests can pause this process, and with it all members, for long enough to cause second attempts.
 func TestPoolOutliers(t *testing.T) {
-	harness.Parallel(t)
 	hosttest.NeedRoot(t)
 	hosttest.Need(t, "ip", "mount")
 	for _, tt := range []struct {
@@ -34,7 +34,7 @@ func TestPoolOutliers(t *testing.T) {
 		{"all fail", 2, 2, false},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			harness.Parallel(t)
+			t.Parallel()
 			s := startPoolSites(t, tt.members, tt.bad, tt.hang)
 			working := func() (bool, string) { return s.load(t, 0, 1) <= 2, "more than 2 of 50 requests fail" }
 			hosttest.Eventually(t, harness.ConvergeTime, "working gateways", working)

@@ -39,7 +39,7 @@ func Main(m *testing.M, root string) int {
 	}
 	binary := os.Getenv("MERIDIAN_BINARY")
 	envtest.Clear()
-	collectRarely()
+	CollectRarely()
 
 	var err error
 	dir := os.Getenv(sharedEnv)
@@ -101,10 +101,10 @@ func installOnce(dir, root, binary string) error {
 	return os.WriteFile(marker, nil, 0o600)
 }
 
-// collectRarely makes garbage collections rare. A collection stops all goroutines until each child
+// CollectRarely makes garbage collections rare. A collection stops all goroutines until each child
 // process that is starting has reached exec, which can take seconds on a busy disk. Meanwhile, the
 // servers in this process fail their health checks.
-func collectRarely() {
+func CollectRarely() {
 	debug.SetGCPercent(2000)
 	debug.SetMemoryLimit(1 << 30)
 }
