@@ -4,6 +4,7 @@ package cluster
 
 import (
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"io"
 	"net"
@@ -19,7 +20,6 @@ import (
 	"time"
 
 	"meridian/e2e/harness"
-	"meridian/gateway/headers"
 	"meridian/internal/testing/hosttest"
 )
 
@@ -147,8 +147,7 @@ func (n *upgradeNode) startBackend(t *testing.T, wantOwnHost bool) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	europe, guard := http.Header{}, headers.NewLoopGuard("westeurope-1", "westeurope")
-	guard.Mark(europe)
+	europe := fmt.Sprintf("meridian-%.6x", sha256.Sum256([]byte("westeurope/westeurope-1"))) // its gateway's pseudonym
 	var reported sync.Once
 	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if isOwn := r.Host == n.backend.String(); isOwn != wantOwnHost {
@@ -157,7 +156,7 @@ func (n *upgradeNode) startBackend(t *testing.T, wantOwnHost bool) {
 			})
 		}
 		passed := r.Header.Get("Via") + r.Header.Get("Cdn-Loop")
-		if r.URL.Path == brokenPath && strings.Contains(passed, europe.Get("Cdn-Loop")) {
+		if r.URL.Path == brokenPath && strings.Contains(passed, europe) {
 			w.WriteHeader(http.StatusInternalServerError)
 		}
 	})}
