@@ -65,6 +65,7 @@ func (c *apiCompiler) compile() {
 		c.r.Fail(yamldoc.Top("apis"), "the APIs have %d hosts in total; the limit is %d", hosts, maxAPIHosts)
 	}
 	c.warnOfHiddenAPIs()
+	c.checkCertificateHosts()
 	c.askForPolicies()
 }
 
@@ -74,7 +75,10 @@ func (c *apiCompiler) api(d *APIDocument, i int, p *yamldoc.Path) {
 	out := pipeline.API{
 		Name: d.Name, DisplayName: cmp.Or(d.DisplayName, d.Name), Revision: cmp.Or(d.Revision, "1"), Version: d.Version,
 		Protocols: d.Protocols, AsWritten: d.AmbiguousPaths == "asWritten", HostHeader: hostHeader(d.HostHeader),
-		Path: c.apiPath(d.Path, p.Key("path")), Hosts: c.hostPatterns(d.Hosts, p.Key("hosts")),
+		Path: c.apiPath(d.Path, p.Key("path")), ForwardsAnyHost: slices.Equal(d.Hosts, []string{pipeline.AnyHost}),
+	}
+	if !out.ForwardsAnyHost {
+		out.Hosts = c.hostPatterns(d.Hosts, p.Key("hosts"))
 	}
 	out.SecondAttempt = yamldoc.Or(d.SecondAttempt, true)
 	out.Access = c.access(d, p)
@@ -84,22 +88,32 @@ func (c *apiCompiler) api(d *APIDocument, i int, p *yamldoc.Path) {
 	tree := c.policies.tree(d.Policies, policy.ScopeAPI).WithSwitches(c.switches(d, p))
 	out.Program = c.policies.link(c.global, tree, nil)
 	out.Operations = c.operationsOf(d, tree, out.Program, p.Key("operations"))
-	c.warnOfSkippedChecks(out.Program, out.Products)
+	c.checkSkipped(out.Program, out.Products)
 	for _, op := range out.Operations {
 		if op.Program != out.Program {
-			c.warnOfSkippedChecks(op.Program, out.Products)
+			c.checkSkipped(op.Program, out.Products)
 		}
 	}
 	c.out.APIs = append(c.out.APIs, out)
 }
 
-// warnOfSkippedChecks examines a program alone, and with the policies of each product.
-func (c *apiCompiler) warnOfSkippedChecks(program *policy.Program, products []*pipeline.Product) {
-	c.policies.report(program.SkippedChecks())
+// checkSkipped examines a program alone, and with the policies of each product.
+func (c *apiCompiler) checkSkipped(program *policy.Program, products []*pipeline.Product) {
+	programs := []*policy.Program{program}
 	for _, product := range products {
 		if product.Policies != nil {
-			c.policies.report(program.WithProduct(product.Policies).SkippedChecks())
+			programs = append(programs, program.WithProduct(product.Policies))
 		}
+	}
+	for _, p := range programs {
+		problems := p.SkippedChecks()
+		if c.inheriting != nil { // StateSourceDefaults sets skipEnclosing for these
+			for _, file := range p.DependsOnInheritance() {
+				c.inheriting[file] = true
+			}
+			problems = slices.DeleteFunc(problems, func(p policy.Problem) bool { return p.Path == "" })
+		}
+		c.policies.report(problems)
 	}
 }
 
@@ -143,11 +157,7 @@ func (c *compiler) hostPatterns(texts []string, p *yamldoc.Path) []string {
 // claimRoute records the hosts and path of an API, and reports an error if an earlier
 // API has the same.
 func (c *apiCompiler) claimRoute(a *pipeline.API, i int, p *yamldoc.Path) {
-	hosts := a.Hosts
-	if len(hosts) == 0 {
-		hosts = []string{""}
-	}
-	for _, host := range hosts {
+	for _, host := range a.HostPatterns() {
 		key := host + lower(a.Path)
 		first, taken := c.places[key]
 		if !taken {
@@ -155,7 +165,7 @@ func (c *apiCompiler) claimRoute(a *pipeline.API, i int, p *yamldoc.Path) {
 			continue
 		}
 		where := "all hosts"
-		if host != "" {
+		if host != pipeline.AnyHost {
 			where = "host " + host
 		}
 		at := p.Key("path")

@@ -43,6 +43,10 @@ type Bundle struct {
 	edited   bool        // a program has derived it from a plan
 	migrated atomic.Bool // it descends from a migrated plan, so DroppedKeys applies
 
+	// These decide whether refuseUnsafe only warns.
+	accepted bool                            // it is a stored plan
+	excused  atomic.Pointer[map[string]bool] // from the last call of Compile, or else from the plan that it edits
+
 	split    atomic.Pointer[[]yamldoc.Section] // caches Sections
 	parts    yamldoc.SharedParts               // for the next bundle
 	records  atomic.Pointer[dnswire.ZoneFile]  // the last result of Records, or else that of the previous bundle
@@ -107,6 +111,8 @@ func (b *Bundle) successor(name string, data []byte, read func(file string) ([]b
 	next := &Bundle{r: yamldoc.NewReport(&yamldoc.Source{Name: name})}
 	b = cmp.Or(b, &Bundle{})
 	next.Reuse(b)
+	next.excused.Store(b.excused.Load())
+	next.accepted = b.accepted && b.excused.Load() == nil // only a primary checks edits, and it has compiled b
 	if next.r.Root = yamldoc.ParseParts(string(data), b.parts, next.r); next.r.Root == nil {
 		return nil, yamldoc.Problems{{File: name, Line: 1, Column: 1, Message: "the document is not a valid JSON object"}}
 	}

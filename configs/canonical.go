@@ -254,6 +254,7 @@ func (s *storedBundle) open(prev *Bundle, name string) (*Bundle, error) {
 		return nil, b.r.Sorted()
 	}
 	b.AllowPolicyMemory(math.MaxInt64) // a primary has accepted it, possibly before there was a limit
+	b.accepted = true
 	b.migrated.Store(addedKeys || s.Migrated)
 	b.migrateFiles()
 	return b, nil

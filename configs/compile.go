@@ -29,6 +29,9 @@ type compiler struct {
 	out      *Service
 	zone     dnswire.Name // empty if the document's zone is invalid
 	patterns map[string]*regexp.Regexp
+
+	excused    map[string]bool // see refuseUnsafe
+	inheriting map[string]bool // see policy.Program.DependsOnInheritance; nil unless an import is compiled
 }
 
 // Compile validates the document and converts it to a Service. If there are errors, it
@@ -36,10 +39,18 @@ type compiler struct {
 // Service.Warnings. Compile may be called repeatedly on one Bundle, but not
 // concurrently.
 func (b *Bundle) Compile(o Options) (*Service, error) {
-	c := &compiler{doc: &b.doc, bundle: b, r: b.r.Clone(), options: o, patterns: map[string]*regexp.Regexp{}}
+	return b.compile(o, nil)
+}
+
+func (b *Bundle) compile(o Options, inheriting map[string]bool) (*Service, error) {
+	c := &compiler{
+		doc: &b.doc, bundle: b, r: b.r.Clone(), options: o, patterns: map[string]*regexp.Regexp{},
+		excused: map[string]bool{}, inheriting: inheriting,
+	}
 	c.out = &Service{
 		Name: lower(b.doc.Name), Hash: b.Hash, Plan: &routing.Plan{}, Names: routing.LocationNames{},
 		MaxTeamTTL:       uint32(cmp.Or(b.doc.Safety.MaxTeamTTL, defaultMaxTeamTTL)),
+		AllowOpening:     b.doc.Safety.AllowOpening,
 		Latency:          b.File(b.doc.Geo.Latency),
 		BackendSecrets:   map[string][]string{},
 		SecretPlaces:     map[string][]string{},
@@ -57,6 +68,7 @@ func (b *Bundle) Compile(o Options) (*Service, error) {
 	if c.out.Warnings = c.r.Sorted(); c.r.Failed() {
 		return nil, c.out.Warnings
 	}
+	b.excused.Store(&c.excused)
 	return c.out, nil
 }
 

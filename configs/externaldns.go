@@ -35,7 +35,8 @@ func (b *Bundle) KeepExternalDNS(active *Bundle) (*Bundle, error) {
 	at := r.Place(yamldoc.Top("profiles"))
 	r.Root.Set("profiles", &yamldoc.Value{Shape: yamldoc.List, Pos: at, Items: b.mergeProfiles(r.Root, active)})
 	read := func(name string) ([]byte, error) { return cmp.Or(b.File(name), active.File(name)).Data, nil }
-	next := &Bundle{r: r, unmarked: b.unmarked}
+	next := &Bundle{r: r, unmarked: b.unmarked, accepted: b.accepted}
+	next.excused.Store(b.excused.Load())
 	next.migrated.Store(b.migrated.Load())
 	return next.load(read)
 }

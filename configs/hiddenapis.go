@@ -11,7 +11,7 @@ import (
 )
 
 // apiRoutes holds the position of each API by host and then by path, in lower case and without
-// a trailing slash. The host is empty for an API that serves all hosts.
+// a trailing slash. The host is * for an API that serves all hosts.
 type apiRoutes map[string]map[string]int
 
 // warnOfHiddenAPIs reports protected APIs whose requests go to an open API on some host, because
@@ -46,11 +46,7 @@ func (c *apiCompiler) warnOfHiddenAPIs() {
 func routesOf(apis []pipeline.API) apiRoutes {
 	out := apiRoutes{}
 	for i := range apis {
-		hosts := apis[i].Hosts
-		if len(hosts) == 0 {
-			hosts = []string{""}
-		}
-		for _, host := range hosts {
+		for _, host := range apis[i].HostPatterns() {
 			if out[host] == nil {
 				out[host] = map[string]int{}
 			}
@@ -70,15 +66,32 @@ func (r apiRoutes) longest(host, path string) (int, bool) {
 	}
 }
 
+// reachable lists the APIs that serve some path on a host.
+func (r apiRoutes) reachable(host string) (out []int) {
+	hosts := append([]string{host}, broaderHosts(host)...)
+	for n, broader := range hosts {
+		for path, i := range r[broader] {
+			hides := func(host string) bool {
+				_, found := r.longest(host, path)
+				return found
+			}
+			if !slices.ContainsFunc(hosts[:n], hides) {
+				out = append(out, i)
+			}
+		}
+	}
+	return out
+}
+
 // broaderHosts returns the keys of apiRoutes that also match a host, with lower precedence.
 func broaderHosts(host string) (out []string) {
-	if host == "" {
+	if host == pipeline.AnyHost {
 		return nil
 	}
 	for parent := range parentsOf(strings.TrimPrefix(host, "*.")) {
 		out = append(out, "*."+parent)
 	}
-	return append(out, "")
+	return append(out, pipeline.AnyHost)
 }
 
 // protection says how strictly callers are checked. A filter that all APIs inherit must not
@@ -132,23 +145,4 @@ func protectionBy(program *policy.Program) protection {
 		}
 	}
 	return out
-}
-
-// APIsOpenedBy names the APIs whose callers next checks less strictly, whichever API then serves them.
-func (s *Service) APIsOpenedBy(next *Service) []string {
-	routes, opened := routesOf(next.APIs), map[string]bool{}
-	for host, paths := range routesOf(s.APIs) {
-		for path, i := range paths {
-			for _, candidate := range append([]string{host}, broaderHosts(host)...) {
-				if j, served := routes.longest(candidate, path); served {
-					weakest, strongest := protectionOf(&s.APIs[i])
-					if low, high := protectionOf(&next.APIs[j]); low < weakest || high < strongest {
-						opened[s.APIs[i].Name] = true
-					}
-					break
-				}
-			}
-		}
-	}
-	return slices.Sorted(maps.Keys(opened))
 }

@@ -2,6 +2,7 @@ package configs
 
 import (
 	"iter"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -36,8 +37,9 @@ type hostIndex struct {
 	suffixes     map[string]hostOwner // wildcards of hostnames and APIs, which match all names below
 	fallback     hostOwner
 
-	existing map[string]bool                // the names in the served zones, including empty non-terminals
-	below    map[string][]routing.ProfileID // the profiles that have a host below each name
+	addressed map[string]bool                // the names of gateways, and those whose static records have a gateway's address
+	existing  map[string]bool                // the names in the served zones, including empty non-terminals
+	below     map[string][]routing.ProfileID // the profiles that have a host below each name
 }
 
 // ProfileOf returns the profile that a host name belongs to. It does not allocate if the name is
@@ -45,6 +47,12 @@ type hostIndex struct {
 func (s *Service) ProfileOf(host string) (routing.ProfileID, HostMatch) {
 	o := s.hostIndex.find(strings.ToLower(strings.TrimSuffix(host, ".")))
 	return o.profile, o.match
+}
+
+// Publishes reports whether the plan names a host, in lower case, as one that clients use.
+func (s *Service) Publishes(host string) bool {
+	_, listed := s.hostIndex.exact[host]
+	return listed || s.hostIndex.addressed[host] || s.hostIndex.find(host).match > HostFallback
 }
 
 // ProfilesOf returns the sorted profiles whose requests match one of an API's hosts, which may
@@ -142,7 +150,7 @@ func (c *hostCompiler) indexHosts() {
 	c.out.Hosts = map[string]routing.ProfileID{}
 	c.out.hostIndex = hostIndex{
 		exact: map[string]hostOwner{}, dnsWildcards: map[string]hostOwner{}, suffixes: map[string]hostOwner{},
-		existing: c.existingNames(), below: map[string][]routing.ProfileID{},
+		existing: c.existingNames(), addressed: c.addressedNames(), below: map[string][]routing.ProfileID{},
 	}
 	x := &c.out.hostIndex
 	if gateway, exists := c.profiles.byName[c.gatewayName()]; exists {
@@ -184,6 +192,26 @@ func (c *hostCompiler) existingNames() map[string]bool {
 		add(zone.Origin.Parent())
 		for j := range zone.Records {
 			add(zone.Records[j].Name)
+		}
+	}
+	return out
+}
+
+func (c *hostCompiler) addressedNames() map[string]bool {
+	out, ofGateway := map[string]bool{}, map[netip.Addr]bool{}
+	for _, name := range c.zones.generatedNames() {
+		out[hostText(name)] = true
+	}
+	for i := range c.out.Gateways {
+		for _, a := range c.out.Gateways[i].Addrs {
+			ofGateway[a] = true
+		}
+	}
+	for i := range c.out.Zones {
+		for j := range c.out.Zones[i].Records {
+			if a, ok := c.out.Zones[i].Records[j].Addr(); ok && ofGateway[a] {
+				out[hostText(c.out.Zones[i].Records[j].Name)] = true
+			}
 		}
 	}
 	return out

@@ -24,7 +24,7 @@ func JudgeImport(o Options) importing.Check {
 	return func(document []byte, files []importing.File) []importing.Problem {
 		b, err := ImportedBundle(document, files)
 		if err == nil {
-			_, err = b.Compile(o)
+			_, err = b.compile(o, map[string]bool{})
 		}
 		return importProblems(err)
 	}
@@ -90,8 +90,24 @@ func StateSourceDefaults(r *importing.Result, into *Bundle) error {
 		addKey(findKey(root, "apis").Content[i], "hostHeader", "backend")
 		addKey(findKey(root, "apis").Content[i], "secondAttempt", false)
 	}
+	inheriting := map[string]bool{}
+	secret := func(string) (string, bool) { return placeholder, true }
+	_, _ = b.compile(Options{Secret: secret}, inheriting) // the importer has reported any errors
+	stateSkips(root, inheriting)
 	r.Document, err = yaml.Marshal(root)
 	return err
+}
+
+// stateSkips sets skipEnclosing wherever a document refers to one of the given policy files.
+func stateSkips(n *yaml.Node, files map[string]bool) {
+	if n.Kind == yaml.MappingNode {
+		if policies := findKey(n, "policies"); policies != nil && files[findKey(policies, "file").Value] {
+			addKey(policies, "skipEnclosing", true)
+		}
+	}
+	for _, child := range n.Content {
+		stateSkips(child, files)
+	}
 }
 
 // sourceDefaults adds default values to the YAML tree of an imported document.

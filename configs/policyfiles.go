@@ -39,6 +39,7 @@ type treeKey struct {
 	scope policy.Scope
 
 	subscriptions bool // see policy.Options
+	skips         bool
 }
 
 func (c *apiCompiler) newPolicyReader() *policyReader {
@@ -90,7 +91,7 @@ func (r *policyReader) tree(d *PoliciesDocument, scope policy.Scope) *policy.Tre
 	if d == nil {
 		return nil
 	}
-	key := treeKey{d.File, scope, r.options.Subscriptions}
+	key := treeKey{d.File, scope, r.options.Subscriptions, d.SkipEnclosing}
 	if tree, done := r.trees[key]; done {
 		return tree
 	}
@@ -110,6 +111,9 @@ func (r *policyReader) tree(d *PoliciesDocument, scope policy.Scope) *policy.Tre
 				r.out.BaseURLs = append(r.out.BaseURLs, BaseURL{b.URL, r.withSource(b.At)})
 			}
 		}
+	}
+	if d.SkipEnclosing {
+		tree = tree.SkippingEnclosing()
 	}
 	r.trees[key] = tree
 	return tree
@@ -140,10 +144,14 @@ func (r *policyReader) checkMemory() {
 // report records the problems that have not been reported yet.
 func (r *policyReader) report(problems policy.Problems) {
 	for _, problem := range problems {
-		if !r.seen[problem] {
-			r.seen[problem] = true
+		switch {
+		case r.seen[problem]:
+		case problem.Unsafe:
+			r.refuseUnsafe(problem.String(), r.withSource(problem))
+		default:
 			r.r.AddProblem(r.withSource(problem))
 		}
+		r.seen[problem] = true
 	}
 }
 

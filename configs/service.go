@@ -113,6 +113,7 @@ type Service struct {
 	UsesQuotas   bool                 // some policy has a quota, so all gateways must exchange counters
 	PolicyMemory int64                // estimated bytes of the compiled policies; see MaxPolicyMemory
 	MaxTeamTTL   uint32               // safety.maxTeamTTL
+	AllowOpening string               // safety.allowOpening
 	RetryBudget  int                  // backend.Config.RetryBudget
 	Secrets      []string             // sorted, distinct names of the secrets that the document refers to
 

@@ -295,6 +295,9 @@ type SafetyDocument struct {
 	// traffic, such as api/orders. When a plan is held for that reason, the message lists
 	// the entries to add.
 	AllowRemoval []string `json:"allowRemoval,omitempty" rule:"items=1000,length=600"`
+	// Version of the active plan, such as 1.3.d84ec343974e, to confirm that this plan lets more clients in. When
+	// a plan is held for that reason, the message has the value. It has no effect on later changes.
+	AllowOpening string `json:"allowOpening,omitempty" rule:"length=100"`
 }
 
 // DrillDocument schedules a drill, which takes a location out of service for a limited

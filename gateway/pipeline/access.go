@@ -129,15 +129,29 @@ func (d denial) refusal() *refusal {
 // A request without a valid key is served without a subscription if the API is in an open product or does
 // not require a subscription. Its product is the open one, if there is one.
 func (x *exchange) authorize() (d denial, ok bool) {
-	keys := x.api.keys
-	if keys == nil {
+	if x.api.keys == nil {
 		return d, true
 	}
 	if d, ok = x.identify(); ok {
 		return d, true
 	}
-	x.consumer.product = keys.open
-	return d, keys.open != nil || !x.api.config.SubscriptionRequired
+	return d, x.admits("")
+}
+
+// admits reports whether the API serves a key with a scope, or a request without a valid key if scope is empty.
+// It sets the product of m.consumer.
+func (m *match) admits(scope subscription.Scope) (ok bool) {
+	keys := m.api.keys
+	if keys == nil {
+		return true
+	}
+	if scope != "" {
+		if m.consumer.product, ok = m.api.inScope(scope); ok {
+			return true
+		}
+	}
+	m.consumer.product = keys.open
+	return keys.open != nil || !m.api.config.SubscriptionRequired
 }
 
 // identify sets x.consumer if the request has a key that is valid for its API.

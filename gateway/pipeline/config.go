@@ -22,6 +22,9 @@ type Config struct {
 
 	// LeadsToGateways reports whether a host name resolves to the service's own gateways. It may be nil.
 	LeadsToGateways func(host string) bool
+	// Publishes reports whether the plan names a host. Backends receive their own name in place of any other,
+	// because they may also serve private sites. If it is nil, they can receive every host.
+	Publishes func(host string) bool
 
 	// These decide which pools the health of this gateway depends on.
 	Listened []string  // backends and pools of the TCP and UDP listeners in this location
@@ -68,6 +71,8 @@ type API struct {
 	Protocols   []string // protocols it accepts: http, https, ws, wss; none: all
 
 	HostHeader backend.HostHeader // for URL and for URLs that policies set; a backend has its own setting
+	// ForwardsAnyHost lets backends receive a client's Host for which Config.Publishes is false.
+	ForwardsAnyHost bool
 
 	Access
 
@@ -76,6 +81,17 @@ type API struct {
 
 	Operations []Operation     // none: every method and path, with Program
 	Program    *policy.Program // if nil, requests are only forwarded; if no operation matches, only on-error runs
+}
+
+// AnyHost is the pattern that matches every host.
+const AnyHost = "*"
+
+// HostPatterns returns Hosts, or AnyHost if the API has none.
+func (a *API) HostPatterns() []string {
+	if len(a.Hosts) == 0 {
+		return []string{AnyHost}
+	}
+	return a.Hosts
 }
 
 // Operation is one of an API's operations.

@@ -42,11 +42,15 @@ func (x *exchange) serve() (*http.Response, error) {
 	case !claimed && (x.g.unclaimed == nil || x.api != nil):
 		return x.unmatched()
 	case !claimed: // forwarded with the client's Host and path
-		return x.ask(x.g.unclaimed, &backend.Call{})
+		call := &backend.Call{}
+		if x.clientHost(x.in.Host) == "" {
+			call.Rewrite, call.Path, call.RawPath = true, x.in.URL.Path, x.in.URL.RawPath
+		}
+		return x.ask(x.g.unclaimed, call)
 	}
 	x.named()
-	x.markUsed()
 	resp, err := x.runChecked()
+	x.markUsed(resp, err)
 	x.api.counts.note(resp, err)
 	return resp, err
 }
@@ -67,12 +71,21 @@ func (x *exchange) run() (*http.Response, error) {
 		return nil, x.p.refused(x.in, refuseTargetless())
 	}
 	call := x.p.calls.Get()
-	call.Rewrite, call.ClientHost = true, x.in.Host
+	call.Rewrite, call.ClientHost = true, x.clientHost(x.in.Host)
 	call.Path, call.RawPath = x.restOfPath()
 	resp, err := x.ask(x.api.target, call)
 	*call = backend.Call{}
 	x.p.calls.Put(call)
 	return resp, err
+}
+
+// clientHost returns the Host header of the client if a backend may receive it, and otherwise "".
+func (x *exchange) clientHost(host string) string {
+	isAccepted := x.api != nil && (x.api.config.ForwardsAnyHost || len(x.api.config.Hosts) > 0)
+	if publishes := x.g.config.Publishes; isAccepted || publishes == nil || publishes(hostOf(host)) {
+		return host
+	}
+	return ""
 }
 
 // named records the API and operation of the request.

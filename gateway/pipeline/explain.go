@@ -96,7 +96,9 @@ func (e *explaining) explain() Explanation {
 	}
 	if !claimed || !e.answersOver(e.in, e.arrival.Scheme) {
 		if e.api == nil && e.g.unclaimed != nil {
-			return e.answer(e.send(e.g.unclaimed, e.in))
+			out := *e.in
+			out.Host = e.clientHost(out.Host)
+			return e.answer(e.send(e.g.unclaimed, &out))
 		}
 		return e.unmatched()
 	}
@@ -176,7 +178,7 @@ func (e *explaining) send(t *backend.Target, r *http.Request) error {
 		Query: e.g.maskKeys(r.URL.RawQuery), Explanation: t.ExplainRequest(r, e.arrival.Client, e.now),
 	}
 	if f.Host == "" && f.KeepsHost {
-		f.Host = e.in.Host
+		f.Host = e.clientHost(e.in.Host)
 	}
 	if rec := record.Of(r.Context()); len(e.out.Forwards) == 0 && (f.URL == "" || t.OffersRelay(rec, e.now)) {
 		e.out.Failover = e.demand().canServe(rec.Restriction, t)

@@ -6,7 +6,6 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"sync/atomic"
 
 	"meridian/gateway/backend"
 	"meridian/gateway/policy"
@@ -32,7 +31,7 @@ type api struct {
 	keys       *keyCheck       // nil if the API ignores subscription keys
 	counts     *counts
 	operations []*operation
-	used       atomic.Bool // for TakeUsed
+	used       resultFlags
 }
 
 // operation is one of an API's operations, ready to serve.
@@ -41,7 +40,7 @@ type operation struct {
 	template           *template
 	program            *policy.Program
 	about              expr.Operation
-	used               atomic.Bool // for TakeUsed
+	used               resultFlags
 }
 
 // rank orders operations with the same path: those with more conditions on the

@@ -80,6 +80,11 @@ func (c *compiler) warn(src *source, at int, format string, args ...any) {
 	c.report.warn(src, at, c.where(), format, args...)
 }
 
+// unsafe reports a warning that is an error in a new plan.
+func (c *compiler) unsafe(src *source, at int, format string, args ...any) {
+	c.report.add(src, at, Problem{Path: c.where(), Message: fmt.Sprintf(format, args...), Warning: true, Unsafe: true})
+}
+
 // steps compiles a list of elements.
 func (c *compiler) steps(list []*element) []step {
 	var out []step
@@ -129,6 +134,9 @@ func (c *compiler) step(e *element) (step, bool) {
 	}
 	s.flow, c.flow = c.flow, nil
 	s.reads, s.variable = c.reads, resultVariable(e.name, t)
+	if (c.section == inbound || c.section == backend) && !c.response {
+		s.access = factsOf(e)
+	}
 	s.copies = e.name == "send-request" && t["mode"] != nil && t["mode"].constant() != "new"
 	if c.missing != "" {
 		s.run, s.flow = refuseWithout(c.missing), endFlow

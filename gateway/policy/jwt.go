@@ -66,6 +66,9 @@ func compileJWT(c *compiler, e *element, t terms) runner {
 	case len(o.providers.terms) == 0 && o.signingKeys.empty():
 		c.warn(e.src, e.at, "<validate-jwt> rejects every signed token because it has no keys; add <openid-config> or <issuer-signing-keys>")
 	}
+	if len(o.providers.terms) > 0 { // a key of the API's own is not shared with other applications
+		o.checkAudience(c, e)
+	}
 	o.warnOfOpenTenants(c)
 	return o.run
 }

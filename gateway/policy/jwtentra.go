@@ -48,8 +48,8 @@ func compileEntra(c *compiler, e *element, t terms) runner {
 	if !c.only(e, "client-application-ids", "backend-application-ids", "audiences", "required-claims", "decryption-keys") || !o.compile(c, e) {
 		return nil
 	}
-	if len(entra.clients.terms)+len(entra.backends.terms)+len(o.audiences.terms) == 0 {
-		c.warn(e.src, e.at, "<%s> accepts tokens that were issued for any application; add <audiences> or <client-application-ids>", e.name)
+	if len(entra.clients.terms)+len(entra.backends.terms) == 0 {
+		o.checkAudience(c, e)
 	}
 	var err error
 	entra.fixed, err = entra.parseTenant(entra.tenantID.constant())

@@ -36,9 +36,21 @@ func (o *tokenCheck) warnOfOpenTenants(c *compiler) {
 		isMultiTenant := strings.Contains(text, "/common/") || strings.Contains(text, "/organizations/.well-known/") ||
 			strings.Contains(text, "/organizations/v2.0/")
 		if isMultiTenant && o.leavesTenantsOpen() {
-			c.warn(t.src, t.at, "with this multi-tenant discovery document, <validate-jwt> "+
+			c.unsafe(t.src, t.at, "with this multi-tenant discovery document, <validate-jwt> "+
 				"accepts tokens from every tenant; %s", TenantAdvice)
 		}
+	}
+}
+
+// checkAudience reports a check that accepts the tokens of every application without saying so.
+func (o *tokenCheck) checkAudience(c *compiler, e *element) {
+	namesApplication := func(claim requiredClaim) bool {
+		name := claim.name.constant()
+		return name == "aud" || slices.Contains([]string{"azp", "appid", "client_id"}, name) && len(claim.values.terms) > 0
+	}
+	if len(o.audiences.terms) == 0 && !slices.ContainsFunc(o.claims, namesApplication) {
+		c.unsafe(e.src, e.at, `<%s> accepts tokens that were issued for any application; add <audiences>, `+
+			`or add <claim name="aud" match="any" /> to <required-claims> to accept any audience`, e.name)
 	}
 }
 

@@ -16,6 +16,7 @@ type Problem struct {
 	Path    string // inbound/choose[1]/when[2]; empty for the whole document
 	Message string // what is wrong, and what is allowed
 	Warning bool   // the document can be used anyway
+	Unsafe  bool   `json:"-"` // a warning about letting clients in, which a new plan must not have
 	Source  string // the source line, if configs shows it; Read leaves it empty
 }
 

@@ -22,7 +22,8 @@ type step struct {
 	run   runner
 	flow  flow // nil if the element does not affect the choice of a backend
 
-	reads expr.Reads // excludes what nested steps read
+	reads  expr.Reads   // excludes what nested steps read
+	access *accessFacts // see factsOf
 
 	variable   string // the variable in which it stores its result, if that is a constant
 	copies     bool   // it may pass the request's headers and query to an external call
@@ -38,6 +39,23 @@ type Tree struct {
 	scope  Scope
 	parts  [sectionCount]block
 	digest func() string // identifies the text in the keys of cached responses
+
+	omitted sections // those that <policies> lacks, other than backend
+	skips   bool     // see SkippingEnclosing
+}
+
+// SkippingEnclosing returns a copy of t that may skip the access checks of the enclosing scopes. As in API
+// Management, the sections that its <policies> lacks are empty instead of inherited. t may be nil.
+func (t *Tree) SkippingEnclosing() *Tree {
+	if t == nil {
+		return nil
+	}
+	out := *t
+	out.skips, out.digest = true, digestWith(t.digest, "skips")
+	for s := range section(sectionCount) {
+		out.parts[s].inherits = t.parts[s].inherits && !t.omitted.has(s)
+	}
+	return &out
 }
 
 // LimitsRate reports whether the document uses the rate limit counters that the gateways

@@ -82,16 +82,15 @@ func (c *compiler) document(t *Tree, root *element) {
 		_, is := parseSection(e.name)
 		return is
 	}
+	t.inherit(inbound, backend, outbound, onError)
 	switch {
 	case len(root.children) == 0:
 		c.refuse(root.src, 0, "the document has no elements; expected <policies>")
 	case root.children[0].name == "policies":
 		c.policies(t, root.children)
 	case slices.ContainsFunc(root.children, isSection):
-		t.inherit(inbound, backend, outbound, onError)
 		c.sections(t, root)
 	default:
-		t.inherit(inbound, backend, outbound, onError)
 		c.snippet(t, c.unwrapped(root))
 	}
 }
@@ -103,23 +102,18 @@ func (t *Tree) inherit(list ...section) {
 	}
 }
 
-// policies compiles a whole document. A missing backend section is inherited
-// from the outer scope, as in the examples of API Management's manual; other
-// missing sections are empty.
+// policies compiles a whole document. Missing sections are inherited from the outer scope.
 func (c *compiler) policies(t *Tree, roots []*element) {
 	for _, extra := range roots[1:] {
 		c.refuse(extra.src, extra.at, "<%s> cannot follow </policies>; a document must have a single root element", extra.name)
 	}
-	e := roots[0]
-	if c.noText(e) {
-		t.inherit(backend)
-		c.sections(t, e)
+	if c.noText(roots[0]) {
+		c.sections(t, roots[0])
 	}
-	if t.scope == ScopeGlobal {
-		return
-	}
-	if !slices.ContainsFunc(e.children, func(e *element) bool { return e.name == inbound.String() }) {
-		c.warn(e.src, e.at, "<inbound> is missing, so the inbound policies of outer scopes do not apply; to apply them, add <inbound><base /></inbound>")
+	for _, s := range []section{inbound, outbound, onError} {
+		if t.parts[s].inherits {
+			t.omitted |= in(s)
+		}
 	}
 }
 

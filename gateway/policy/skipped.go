@@ -6,9 +6,30 @@ import (
 	"strings"
 )
 
-// SkippedChecks warns about access checks that a cache hit or a missing <base /> skips. Read
+// SkippedChecks reports access checks that a cache hit or an inner scope skips. Read
 // cannot find these, because they depend on the documents of other scopes.
 func (p *Program) SkippedChecks() Problems { return append(p.skippedByCache(), p.skippedByScope()...) }
+
+// DependsOnInheritance lists the documents whose effect SkippingEnclosing would change or allow.
+func (p *Program) DependsOnInheritance() (files []string) {
+	for level, t := range p.levels {
+		inherits := func(s section) bool {
+			return t.omitted.has(s) && slices.ContainsFunc(p.reachable(s, level-1), func(s *step) bool { return !s.outer })
+		}
+		if inherits(inbound) || inherits(outbound) || inherits(onError) || p.skippedAt(level) != nil {
+			files = append(files, t.file)
+		}
+	}
+	return files
+}
+
+// skippedAt names the access checks of the enclosing scopes that do not apply in full at a level.
+func (p *Program) skippedAt(level int) []string {
+	if b := &p.levels[level].parts[inbound]; b.inherits || len(b.steps) > 0 && b.steps[0].outer {
+		return nil
+	}
+	return LostGuards(p.inboundGuards(level-1), p.inboundGuards(level))
+}
 
 // skippedByCache ignores limits, which are often placed after the cache to protect the backend.
 func (p *Program) skippedByCache() (out Problems) {
@@ -22,7 +43,8 @@ func (p *Program) skippedByCache() (out Problems) {
 		}
 		if i := slices.IndexFunc(lookups, func(lookup *step) bool { return !alternatives(lookup, s) }); i >= 0 {
 			out = append(out, Problem{
-				File: s.file, Line: s.at.Line, Column: s.at.Column, Path: "inbound/" + s.path, Warning: true,
+				File: s.file, Line: s.at.Line, Column: s.at.Column, Path: "inbound/" + s.path,
+				Warning: true, Unsafe: s.name != "cors",
 				Message: fmt.Sprintf("<%s> is skipped when %s finds a response; run it before the lookup, or use <http-cache>", s.name, lookups[i].describe()),
 			})
 		}
@@ -33,19 +55,23 @@ func (p *Program) skippedByCache() (out Problems) {
 func (p *Program) skippedByScope() (out Problems) {
 	for level, t := range p.levels {
 		b := &t.parts[inbound]
-		if b.at.Line == 0 || slices.ContainsFunc(appendSteps(nil, b.steps), func(s *step) bool { return s.outer }) {
+		if b.at.Line == 0 || t.skips {
 			continue
 		}
-		var skipped []string
-		for _, s := range p.reachable(inbound, level-1) {
-			if s.isAccessCheck() || s.isLimit() {
-				skipped = append(skipped, s.describe())
+		skipped := p.skippedAt(level)
+		unsafe := len(skipped) > 0
+		if !slices.ContainsFunc(appendSteps(nil, b.steps), func(s *step) bool { return s.outer }) {
+			for _, s := range p.reachable(inbound, level-1) {
+				if s.isLimit() {
+					skipped = append(skipped, s.describe())
+				}
 			}
 		}
 		if len(skipped) > 0 {
 			out = append(out, Problem{
-				File: b.file, Line: b.at.Line, Column: b.at.Column, Warning: true,
-				Message: "<inbound> has no <base />, so requests skip " + list(skipped) + "; add <base /> unless this is intended",
+				File: b.file, Line: b.at.Line, Column: b.at.Column, Warning: true, Unsafe: unsafe,
+				Message: "<inbound> does not begin with <base />, so requests can skip " + list(skipped) +
+					"; put <base /> first, or set skipEnclosing: true beside this file's name in the service document",
 			})
 		}
 	}
@@ -63,10 +89,15 @@ func alternatives(a, b *step) bool {
 	return false
 }
 
-func (s *step) describe() string { return fmt.Sprintf("<%s> at %s:%d", s.name, s.file, s.at.Line) }
+func (s *step) describe() string {
+	if s.path == s.name && s.name == "validate-jwt" { // only a switch has no index in its path
+		return "its jwt check"
+	}
+	return fmt.Sprintf("<%s> at %s:%d", s.name, s.file, s.at.Line)
+}
 
 func (s *step) isAccessCheck() bool {
-	return s.name == "ip-filter" || s.name == "check-header" || strings.HasPrefix(s.name, "validate-")
+	return s.access != nil && len(s.access.guards) > 0
 }
 
 func (s *step) isLimit() bool {

@@ -18,6 +18,9 @@ const (
 	CheckExclusion    = "exclusion"
 	CheckLockout      = "lockout"
 	CheckMigration    = "migration"
+	CheckProtection   = "protection"
+	CheckMajority     = "majority"
+	CheckNewerPlan    = "newerPlan"
 	CheckDegraded     = "degraded"
 	CheckRelay        = "relay"
 	CheckEmptyPool    = "emptyPool"
@@ -52,7 +55,7 @@ type Check struct {
 	// ForTeams is true if it protects only the caller's own objects, so that a token that is limited
 	// to profiles may skip it.
 	ForTeams bool
-	// Traffic is true if it protects traffic, so that it does not hold a return to a plan that recently worked.
+	// Traffic is true if it protects traffic, so that it does not hold a rollback to a recent plan.
 	Traffic bool
 	// Finds completes the heading of its table in the manual, in Markdown.
 	Finds string
@@ -81,6 +84,7 @@ func Skippable() (names []string) {
 // Checks returns all declarations.
 func Checks() []Check {
 	return []Check{
+		{Name: CheckProtection, ForTeams: true, Finds: "[lets more clients in](#letting-more-clients-in)"},
 		{Name: CheckMinEnabled, Finds: "leaves too few locations enabled; this also applies to overrides and drills"},
 		{Name: CheckEmptyAnswer, ForTeams: true, Traffic: true, Finds: "leaves a profile with nothing to return"},
 		{Name: CheckLiveLocation, Traffic: true, Finds: "removes a location that is in service"},
@@ -129,6 +133,8 @@ func Checks() []Check {
 		{Name: CheckEmptyPool, Scope: OfCommand, ForTeams: true, Finds: "disables the last enabled member of a pool"},
 		{Name: CheckStored, Scope: OfCommand, Finds: "cannot be saved to the disk"},
 		{Name: CheckAlive, Scope: OfCommand, Finds: "forgets a node that is running"},
+		{Name: CheckMajority, Scope: OfCommand, Finds: "promotes a node that reaches no majority of three or more locations"},
+		{Name: CheckNewerPlan, Scope: OfCommand, Finds: "promotes a node that cannot apply the newest plan"},
 
 		{Name: CheckLocation, Scope: OfDrill, Finds: "the location is disabled or down already"},
 		{Name: CheckOtherDrill, Scope: OfDrill, Finds: "another drill affects the same clients"},

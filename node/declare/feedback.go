@@ -45,7 +45,7 @@ type Servers interface {
 // APIs is the request pipeline of this node's gateway.
 type APIs interface {
 	preflight.Gateway
-	TakeUsedAPIs(used func(api, operation string))
+	TakeUsedAPIs(used func(api, operation string, worked bool))
 	Try(*snapshot.Generation) (restore func())
 	WatchLimits(func()) limit.Forecast
 }

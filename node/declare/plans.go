@@ -19,6 +19,7 @@ import (
 	"meridian/node/declare/plans/primary"
 	"meridian/node/declare/plans/usage"
 	"meridian/node/declare/secretstore"
+	"meridian/node/declare/subscriptions"
 	"meridian/node/state"
 	"meridian/node/state/publisher"
 	"meridian/node/state/snapshot"
@@ -26,6 +27,7 @@ import (
 
 func newPlans(
 	b *base.Stage, st *state.Stage, fb Feedback, a *applier, switches *overrides.Overrides, values *secretstore.Values,
+	consumers *subscriptions.Store,
 ) (*plans.Plans, error) {
 	c, traffic := b.Config, newUsage(b, st, fb)
 	crashes := crashloop.Open(crashloop.Options{
@@ -49,6 +51,7 @@ func newPlans(
 		Publisher: st.Publisher, Serve: a.apply, Members: b.Members, RPC: b.Members,
 		Canary: newCanary(b, st, fb, compiler), Overrides: switches, DNSSEC: a.keys, SafeToRemove: fb.Drained,
 		CheckTraffic: traffic.Check, CheckDependencies: checks.Check, CheckProbes: checks.Probe,
+		Subscriptions: consumers.Index, HasDefaultBackend: c.Gateway != nil && c.Gateway.Backend != nil,
 		WatchFiles: b.System.WatchFiles, ReadDocument: b.ReadDocument, LocksOut: access.LocksOut,
 		Event: st.Journal.Event, Timeline: st.Journal.AddToTimeline,
 		Group: b.Group, State: b.Files, Logger: b.Log, Registerer: b.Registry,

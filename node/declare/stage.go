@@ -51,7 +51,7 @@ func New(b *base.Stage, st *state.Stage, fb Feedback) (*Stage, error) {
 		return nil, err
 	}
 	apply := &applier{base: b, publisher: st.Publisher, keys: keys, probes: fb}
-	versions, err := newPlans(b, st, fb, apply, switches, values)
+	versions, err := newPlans(b, st, fb, apply, switches, values, consumers)
 	if err != nil {
 		return nil, err
 	}

@@ -105,6 +105,9 @@ func (d *draft) unguarded() {
 			if one.policyRefused {
 				d.drop(one, "its policy document was refused")
 			}
+			if one != e && one.refusal != "" && !one.isBlocked() && (one.policyRefused || one.file != nil) {
+				d.drop(e, "the requests of its refused operation "+one.name+" could match another one, without their policies")
+			}
 		}
 	}
 }
@@ -174,6 +177,9 @@ func (d *draft) body(to section, e *element, files *[]importing.File) table {
 		if part.refusal == "" {
 			d.parts[e] = append(d.parts[e], part)
 			list = append(list, d.body(apis, part, files))
+		} else if to == apis && part.isBlocked() {
+			d.parts[e] = append(d.parts[e], part)
+			list = append(list, blockedOperation(part, files))
 		}
 	}
 	if len(list) > 0 {
@@ -183,12 +189,40 @@ func (d *draft) body(to section, e *element, files *[]importing.File) table {
 	return out
 }
 
+// isBlocked reports whether a refused operation stays in the document, so that its requests get an error
+// instead of matching another operation.
+func (e *element) isBlocked() bool {
+	return !e.unmatchable && e.body.Text("method") != "" && e.body.Text("urlTemplate") != ""
+}
+
+func blockedOperation(e *element, files *[]importing.File) table {
+	const name = "policies/not-imported.xml"
+	const text = `<inbound>
+  <base />
+  <return-response>
+    <set-status code="403" reason="Forbidden" />
+    <set-body>This operation is not available.</set-body>
+  </return-response>
+</inbound>
+`
+	if !slices.ContainsFunc(*files, func(f importing.File) bool { return f.Name == name }) {
+		*files = append(*files, importing.File{Name: name, Data: []byte(text)})
+	}
+	return table{
+		{"name", e.name}, {"method", e.body.Text("method")}, {"urlTemplate", e.body.Text("urlTemplate")},
+		{"policies", table{{"file", name}}},
+	}
+}
+
 // removeRejected refuses the elements that the problems refer to, and reports whether
 // there were any.
 func (d *draft) removeRejected(problems []importing.Problem) bool {
 	progress := false
 	for _, p := range problems {
 		for _, e := range d.about(p) {
+			if p.File == "" && e.isBlocked() { // its name, method or template is invalid
+				e.unmatchable, progress = true, true
+			}
 			if e.refusal != "" {
 				continue
 			}
@@ -262,7 +296,7 @@ func (d *draft) result(document []byte, files []importing.File) *importing.Resul
 		Autoscale: len(d.live[scaled]),
 	}
 	for _, e := range d.live[apis] {
-		out.Operations += len(d.parts[e])
+		out.Operations += len(slices.DeleteFunc(slices.Clone(d.parts[e]), func(part *element) bool { return part.refusal != "" }))
 	}
 	for _, list := range d.elements {
 		for _, e := range list {

@@ -80,6 +80,7 @@ type element struct {
 	refusal string          // why the element was refused; empty if it is imported
 
 	policyRefused bool // its policies were refused
+	unmatchable   bool // see isBlocked
 
 	nested []string // for a nested endpoint, the possible names of its profile; otherwise nil
 }

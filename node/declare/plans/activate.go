@@ -159,6 +159,9 @@ func (ac *Activator) remember(before, g *snapshot.Generation, e api.Event) {
 		e.Text = "an edit of the service document (plan " + is + ")"
 	}
 	e.Text += ". To undo it, run: meridian plan rollback " + was + " --reason WHY"
+	if opened := openings(ac.o, g, before); len(opened) > 0 {
+		e.Text += " --bypass " + catalogue.CheckProtection + " (" + listOpenings(opened) + ")"
+	}
 	ac.mu.Lock()
 	defer ac.mu.Unlock()
 	ac.recent = append(ac.recent[max(0, len(ac.recent)+1-maxRecent):], e)

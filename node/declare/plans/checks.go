@@ -57,7 +57,8 @@ func (ck *checker) runSafetyChecks(ctx context.Context, before *snapshot.Live, g
 	if dangers := exceptBypassed(checkMigration(before.GenerationOrNil(), g), bypass); len(dangers) > 0 {
 		return dangers // the other checks would only report its effects
 	}
-	dangers := append(ck.checkRefused(before, g), ck.checkEffectOnTraffic(ctx, before, g, bypass, dryRun)...)
+	dangers := slices.Concat(checkProtection(ck.o, before.GenerationOrNil(), g), ck.checkRefused(before, g),
+		ck.checkEffectOnTraffic(ctx, before, g, bypass, dryRun))
 	if before != nil && !before.Provisional() && !slices.Contains(bypass, catalogue.CheckProbes) {
 		dangers = append(dangers, ck.o.CheckProbes(context.WithoutCancel(ctx), before.Generation, g, dryRun)...)
 	}
@@ -98,12 +99,12 @@ func (ck *checker) checkLiveTraffic(ctx context.Context, before, g *snapshot.Gen
 	return dangers
 }
 
-// holdAtStart holds the document that a node starts with if it undoes a migration, breaks something that had
-// traffic under the saved plan, or fails a DNSSEC check. saved may be nil.
+// holdAtStart holds the document that a node starts with if it undoes a migration, lets more clients in, breaks
+// something that had traffic under the saved plan, or fails a DNSSEC check. saved may be nil.
 func (ck *checker) holdAtStart(saved, g *snapshot.Generation) error {
 	ctx := ck.o.Group.Context()
 	continueMigration(saved, g)
-	dangers := checkMigration(saved, g)
+	dangers := append(checkMigration(saved, g), checkProtection(ck.o, saved, g)...)
 	switch {
 	case len(dangers) > 0:
 	case ck.o.Clustered: // the other checks run when the primary commits the document
@@ -113,12 +114,7 @@ func (ck *checker) holdAtStart(saved, g *snapshot.Generation) error {
 			ck.o.Logger.Error("dnssec keys not created", "reason", d.Text)
 		}
 	default:
-		p := proposal{whole: true}
-		for _, w := range ck.allowUndo(&p, saved, g) {
-			ck.o.Logger.Warn("service document loaded with warning", "warning", w.Text)
-		}
-		dangers = append(ck.checkLiveTraffic(ctx, saved, g, p.bypass, false), ck.earlierFailures(saved, g)...)
-		dangers = exceptBypassed(dangers, p.bypass)
+		dangers = append(ck.checkLiveTraffic(ctx, saved, g, nil, false), ck.earlierFailures(saved, g)...)
 		dangers = append(dangers, ck.checkDNSSEC(ctx, saved, g, nil, len(dangers) > 0)...)
 	}
 	return ck.failures.holdFor(g, dangers)

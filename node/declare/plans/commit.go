@@ -54,7 +54,7 @@ func (cm *committer) commit(ctx context.Context, before *snapshot.Live, p propos
 	if !p.endsMigration() {
 		continueMigration(before.GenerationOrNil(), g) // before the other nodes get the plan
 	}
-	warnings := cm.checks.allowUndo(&p, before.GenerationOrNil(), g)
+	cm.checks.allowUndo(&p, g)
 	ctx = rpc.WithSkipList(ctx)
 	held, err := cm.checks.checkProposal(ctx, before, g, p)
 	if err != nil {
@@ -64,7 +64,7 @@ func (cm *committer) commit(ctx context.Context, before *snapshot.Live, p propos
 		return out, api.Errorf(api.Unavailable, "the plan was not applied because checking it on the other nodes was interrupted: %v", err)
 	}
 	if len(held.Dangers)+len(held.Rejections) > 0 {
-		if p.isShared() {
+		if p.isShared() && !p.rollback { // a refused rollback leaves nothing to correct
 			cm.failures.hold(held)
 		}
 		return out, held
@@ -72,7 +72,7 @@ func (cm *committer) commit(ctx context.Context, before *snapshot.Live, p propos
 	if _, err := cm.role.VersionToCommit(p.term); err != nil { // another node may have been promoted meanwhile
 		return out, err
 	}
-	cm.warn(p, append(warnings, held.Warnings...))
+	cm.warn(p, held.Warnings)
 	previous, _ := cm.o.Heads.Newest()
 	h := cm.newHead(g, before, previous, p)
 	if p.term != 0 && p.fileHash != "" { // first, so that a crash cannot leave a primary without this record
@@ -112,7 +112,6 @@ func (cm *committer) applyCommitted(before *snapshot.Live, g *snapshot.Generatio
 	cm.history.Record(g, h)
 	if p.whole {
 		cm.history.SetSuspect(g.Bundle.Hash, false, nil)
-		cm.history.SetSuspect(p.forcedID, p.forcedID != "", nil)
 	}
 	if cm.o.Clustered && previous.Version().Compare(h.Parent) > 0 { // this node never applied the previous head
 		cm.history.RecordSuperseded(cm.history.EntryFor(previous))

@@ -1,6 +1,7 @@
 package plans
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -71,7 +72,7 @@ func (fo *Follower) applyHead(ctx context.Context, h planhead.Head) error {
 	before := fo.o.Publisher.Load()
 	g, err := fo.compileHead(ctx, h, before)
 	if err == nil {
-		err = fo.role.CheckTrusted(g, h.Writer)
+		err = cmp.Or(fo.role.CheckTrusted(g, h.Writer), fo.checkSuperseding(before, g, h))
 	}
 	if err != nil {
 		fo.failures.recordApplyFailure(h, err)

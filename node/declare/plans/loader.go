@@ -3,6 +3,7 @@ package plans
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -104,7 +105,8 @@ func (ld *Loader) applyFile(ctx context.Context, before *snapshot.Live, b *confi
 		}
 		active := before.GenerationOrNil()
 		continueMigration(active, g)
-		dangers := append(checkMigration(active, g), ld.o.DNSSEC.CheckUnsigning(ctx, active, g, nil)...)
+		dangers := slices.Concat(checkMigration(active, g), checkProtection(ld.o, active, g),
+			ld.o.DNSSEC.CheckUnsigning(ctx, active, g, nil))
 		if err := ld.failures.holdFor(g, dangers); err != nil {
 			return api.AnswerChanges{}, err
 		}

@@ -9,6 +9,7 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster/intent"
 	"meridian/configs"
+	"meridian/gateway/policy/subscription"
 	"meridian/internal/filewatch"
 	"meridian/node/base/lifecycle"
 	"meridian/node/base/members"
@@ -66,6 +67,11 @@ type Options struct {
 	// Caller returns the admin.Principal.Identity of a request, and LocksOut is access.LocksOut.
 	Caller   func(context.Context) string
 	LocksOut func(caller string, before, next *configs.Service) (name string, locked bool)
+	// Subscriptions returns the current subscriptions.
+	Subscriptions func() *subscription.Index
+	// HasDefaultBackend is true if this node has a gateway with gateway.backend.
+	HasDefaultBackend bool
+
 	// WatchFiles calls changed whenever the content of one of the files changes.
 	WatchFiles func(files func() []string, changed func()) *filewatch.Watcher
 	// ReadDocument reads the service document. If nil, configs.LoadBundle is used.

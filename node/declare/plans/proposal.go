@@ -1,11 +1,8 @@
 package plans
 
 import (
-	"slices"
-
 	"meridian/admin/api"
 	"meridian/configs"
-	"meridian/internal/catalogue"
 	"meridian/node/base/planhead"
 	"meridian/node/state/snapshot"
 )
@@ -27,9 +24,8 @@ type proposal struct {
 	fileHash string         // hash of this node's service document, recorded with the plan; may be empty
 	dismiss  *planhead.Span // superseded plans to dismiss
 
-	urgent    bool   // it ends the trial of another plan
-	reapplied bool   // see planhead.Head
-	forcedID  string // planstore.DocumentID, if the author skips the probes or the trial
+	urgent    bool // it ends the trial of another plan
+	reapplied bool // see planhead.Head
 
 	change *api.Change // if not nil, it is completed, and the plan is pushed to the other nodes
 }
@@ -37,11 +33,6 @@ type proposal struct {
 // isShared reports whether the outcome of p concerns all operators. A team's edit that is held is
 // only refused, and one that succeeds does not settle the plan that is held for someone else.
 func (p proposal) isShared() bool { return len(p.profiles) == 0 }
-
-// isForced reports whether the author skips the probes or the trial.
-func (p proposal) isForced() bool {
-	return slices.Contains(p.bypass, catalogue.CheckTrial) || slices.Contains(p.bypass, catalogue.CheckProbes)
-}
 
 // changesNothing reports whether committing p would only give the active plan a new
 // version.

@@ -118,15 +118,10 @@ func (st *Status) CheckPlan(ctx context.Context, in api.Bundle) (api.PlanCheck, 
 	}
 	v := planhead.ShowVersion(g.Version)
 	out := api.PlanCheck{Version: &v, Problems: problemsOf(g.Service.Warnings)}
-	p := proposal{whole: true}
-	warnings := st.checks.allowUndo(&p, before.GenerationOrNil(), g)
-	held, _ := st.checks.check(rpc.WithSkipList(ctx), before, g, p.bypass, true)
+	held, _ := st.checks.check(rpc.WithSkipList(ctx), before, g, nil, true)
 	out.OK, out.Nodes = len(held.Dangers)+len(held.Rejections) == 0, held.Rejections
 	for _, d := range held.Dangers {
 		out.Rules = append(out.Rules, d.Rule+": "+d.Text)
-	}
-	for _, w := range warnings {
-		out.Problems = append(out.Problems, api.PlanProblem{Message: w.Text, Warning: true})
 	}
 	if before != nil {
 		out.Answers, out.Hidden = safety.Compare(before, g), overriddenSettings(st.o, before, g)

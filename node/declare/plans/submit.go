@@ -19,6 +19,7 @@ import (
 	"meridian/node/declare/plans/primary"
 	"meridian/node/state/safety"
 	"meridian/node/state/snapshot"
+	"meridian/routing"
 )
 
 // submitter commits a change or a promotion under the load lock, and describes the result.
@@ -63,7 +64,9 @@ func (sb *submitter) submitLocked(ctx context.Context, p proposal, t api.ChangeO
 	}
 	p.profiles, p.grants = t.Profiles, t.AllowedAddresses
 	if p.term != 0 { // a promotion commits the current plan again
-		sb.catchUp(ctx, &out)
+		if err := cmp.Or(sb.checkMajority(ctx, p.bypass), sb.catchUp(ctx, p.bypass, &out)); err != nil {
+			return nil, out, err
+		}
 		p.bundle = sb.o.Publisher.Load().Bundle
 		p.bypass = append(slices.Clip(p.bypass), catalogue.CheckRefusedPlan) // catchUp has warned if a plan will be superseded
 		out.Findings = append(out.Findings, sb.file.sourceWarning()...)
@@ -104,7 +107,7 @@ func (sb *submitter) dryRun(ctx context.Context, before *snapshot.Live, p propos
 		return api.Errorf(api.Invalid, "%s", Reason(err))
 	}
 	out.Value, out.Answers = planhead.ShowVersion(g.Version).Text, safety.OnlyProfiles(safety.Compare(before, g), p.profiles)
-	out.Findings = append(out.Findings, sb.checks.allowUndo(&p, before.GenerationOrNil(), g)...)
+	sb.checks.allowUndo(&p, g)
 	for _, d := range sb.checks.runSafetyChecks(ctx, before, g, p.bypass, true) {
 		out.Notes = append(out.Notes, fmt.Sprintf("this plan would be held by %s: %s", d.Rule, d.Text))
 	}
@@ -147,18 +150,23 @@ func (sb *submitter) promote(ctx context.Context, t api.ChangeOptions) (api.Chan
 const catchUpTimeout = 5 * time.Second
 
 // catchUp applies the newest known plan before a promotion, whose higher term would
-// otherwise undo it. If that fails, the promotion continues, because the plan may have
+// otherwise undo it. If that fails, the promotion needs a bypass, as when the plan has
 // been lost with the old primary. It adds warnings to out about the plans that are or
 // may be superseded.
-func (sb *submitter) catchUp(ctx context.Context, out *api.Change) {
+func (sb *submitter) catchUp(ctx context.Context, bypass []string, out *api.Change) error {
 	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
 	h, known := sb.o.Heads.Newest()
 	if !known {
-		return
+		return nil
 	}
 	version := planhead.ShowVersion(h.Version()).Text
 	if err := sb.follower.applyHead(ctx, h); err != nil {
+		if !slices.Contains(bypass, catalogue.CheckNewerPlan) {
+			return api.Errorf(api.Conflict, "node %s cannot apply plan %s (%s), so promoting it would revert all nodes to "+
+				"an older plan. Promote a node that serves that plan, or use --bypass %s and give a reason",
+				sb.o.Node, version, Reason(err), catalogue.CheckNewerPlan)
+		}
 		if !out.DryRun {
 			sb.o.Logger.Warn("promoting without newest plan", "version", version, "error", err)
 		}
@@ -174,4 +182,22 @@ func (sb *submitter) catchUp(ctx context.Context, out *api.Change) {
 				"they will be superseded, and status will report them as plan_superseded when that node returns",
 			sb.o.Members.NameOf(h.Writer), version)...)
 	}
+	return nil
+}
+
+// checkMajority refuses to promote this node if it reaches at most half of three or more locations. The others
+// may still have a primary, whose changes the promotion would supersede.
+func (sb *submitter) checkMajority(ctx context.Context, bypass []string) error {
+	running := sb.checks.peers.rollCall(ctx)
+	all, reached := map[routing.LocationName]bool{}, map[routing.LocationName]bool{}
+	for _, n := range sb.o.Members.Registered() {
+		if all[n.Place] = true; running[n.ID] || n.ID == sb.o.Heads.Any.ID() {
+			reached[n.Place] = true
+		}
+	}
+	if len(all) < 3 || 2*len(reached) > len(all) || slices.Contains(bypass, catalogue.CheckMajority) {
+		return nil
+	}
+	return api.Errorf(api.Conflict, "node %s reaches only %d of %d locations, so the others may still be changing the plan. "+
+		"If they are lost, use --bypass %s and give a reason", sb.o.Node, len(reached), len(all), catalogue.CheckMajority)
 }

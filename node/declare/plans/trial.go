@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"meridian/cluster"
-	"meridian/configs"
 	"meridian/internal/catalogue"
 	"meridian/node/declare/plans/canary"
 	"meridian/node/declare/plans/scope"
@@ -93,12 +92,8 @@ func (ck *checker) try(ctx context.Context, trial canary.Trial, before, g *snaps
 		})
 	}
 	ck.history.SetSuspect(g.Bundle.Hash, p.whole, trialFailure("the primary stopped during the trial of the plan"))
-	var text, exposure string
+	var text string
 	if ctx.Err() == nil {
-		if opened := before.Service.APIsOpenedBy(g.Service); len(opened) > 0 {
-			ck.o.Logger.Warn("trying a plan with weaker authentication", "apis", opened)
-			exposure = ". During the trial, API " + configs.Listed(opened) + " had weaker authentication"
-		}
 		text = trial(ctx, g)
 	}
 	switch cause := context.Cause(ctx); {
@@ -107,9 +102,9 @@ func (ck *checker) try(ctx context.Context, trial canary.Trial, before, g *snaps
 		err = cause
 	case errors.Is(cause, errTrialStopped):
 		ck.lock.stopped.Add(1)
-		failed = trialFailure(cause.Error() + exposure)
+		failed = trialFailure(cause.Error())
 	case text != "":
-		failed = trialFailure(text + exposure)
+		failed = trialFailure(text)
 	}
 	ck.history.SetSuspect(g.Bundle.Hash, p.whole && failed != nil, failed)
 	return failed, err

@@ -335,7 +335,7 @@ func (s *Server) sessionKey() ([]byte, error) {
 
 // TakeUsedAPIs calls used for each API and operation that has received requests since
 // the last call.
-func (s *Server) TakeUsedAPIs(used func(api, operation string)) {
+func (s *Server) TakeUsedAPIs(used func(api, operation string, worked bool)) {
 	if s.pipeline != nil {
 		s.pipeline.TakeUsed(used)
 	}

@@ -50,7 +50,8 @@ func Check(before *snapshot.Live, g *snapshot.Generation, overrides []intent.Hel
 	if names := abandoned(before, g); len(names) > 0 {
 		add(catalogue.CheckLiveLocation, "location %s is still enabled; disable it first, and remove it once it gets no more requests", names[0])
 	}
-	if moved, most := moved+Shift(before, after, g), g.Service.MaxShift; most > 0 && most < 100 && moved > float64(most) {
+	if moved, most := moved+Shift(before, after, g), g.Service.MaxShift; works(before, routing.ProfileName(g.Service.Name)) &&
+		most > 0 && most < 100 && moved > float64(most) {
 		add(catalogue.CheckShift, "%.0f%% of clients (weighting all countries equally) would get a different answer for %s within one minute, but the limit is %d%%", moved, g.Service.Name, most)
 	}
 	return out
@@ -75,27 +76,33 @@ func HasHold(o *intent.Outcome, h *intent.Hold) bool {
 	return slices.ContainsFunc(o.Holds, func(x intent.Hold) bool { return x.ID == h.ID && x.Key == h.Key })
 }
 
-// emptied lists the profiles that return an answer now but would not with the new plan,
+// works reports whether a profile exists and has an endpoint that is not down. The checks that protect
+// traffic ignore other profiles, because the plan may be the repair.
+func works(l *snapshot.Live, name routing.ProfileName) bool {
+	id, known := l.Structure.ProfileID(name)
+	return known && l.Snapshot.ProfileTier(id) != routing.TierOff && l.Snapshot.ProfileTier(id) != routing.TierDegraded
+}
+
+// emptied lists the profiles that work now but would return no answer with the new plan,
 // although it does not disable them.
 func emptied(before *snapshot.Live, g *snapshot.Generation, after *routing.Snapshot) []routing.ProfileName {
 	var out []routing.ProfileName
 	for i := range g.Service.Plan.Profiles {
 		name := g.Service.Plan.Profiles[i].Name
-		old, known := before.Structure.ProfileID(name)
-		if known && before.Snapshot.ProfileTier(old) != routing.TierOff &&
-			after.ProfileTier(routing.ProfileID(i)) == routing.TierOff && g.Service.Switches.Profiles[i] == routing.On {
+		if works(before, name) && after.ProfileTier(routing.ProfileID(i)) == routing.TierOff && g.Service.Switches.Profiles[i] == routing.On {
 			out = append(out, name)
 		}
 	}
 	return out
 }
 
-// abandoned lists the enabled locations that the new plan removes.
+// abandoned lists the enabled locations that the new plan removes, unless they are down.
 func abandoned(before *snapshot.Live, g *snapshot.Generation) []routing.LocationName {
 	var out []routing.LocationName
 	for i := range before.Service.Places {
 		p := &before.Service.Places[i]
-		if _, stays := g.Structure.LocationID(p.Name); p.Declared && !stays && before.Snapshot.LocationState(routing.LocationID(i)).Switch == routing.On {
+		enabled := before.Snapshot.LocationState(routing.LocationID(i)).Switch == routing.On
+		if _, stays := g.Structure.LocationID(p.Name); p.Declared && !stays && enabled && before.Assess(p.Name).Health != routing.Down {
 			out = append(out, p.Name)
 		}
 	}

@@ -26,7 +26,7 @@ func PipelineOf(s *configs.Service, c *nodefile.Node) pipeline.Config {
 	out := pipeline.Config{
 		Deployment: deploymentOf(s, c), Program: s.Policies, APIs: slices.Clone(s.APIs), Services: s.PoolHealth,
 		Backends:        backend.Config{Backends: backendsAt(s, c.Location), Pools: s.Pools, RetryBudget: s.RetryBudget},
-		LeadsToGateways: s.LeadsToGateways, Listened: listenedAt(s, c.Location),
+		LeadsToGateways: s.LeadsToGateways, Publishes: s.Publishes, Listened: listenedAt(s, c.Location),
 	}
 	for _, r := range s.Regions {
 		if r.Name != c.Location {

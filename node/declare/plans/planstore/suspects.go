@@ -11,9 +11,9 @@ const (
 	maxSuspects  = 32
 )
 
-// Suspect is a document that has failed its probes or its trial, or whose author has skipped them.
+// Suspect is a document that has failed its probes or its trial.
 type Suspect struct {
-	ID     string             `json:"id"` // its hash if it has failed, and otherwise its DocumentID
+	ID     string             `json:"id"` // its hash
 	Failed []safety.Violation `json:"failed,omitempty"`
 }
 

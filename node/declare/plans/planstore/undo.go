@@ -9,11 +9,8 @@ import (
 	"meridian/configs"
 )
 
-// A return to a plan is an undo for this long after the plan was replaced.
-const (
-	undoWindow     = 24 * time.Hour
-	documentWindow = time.Hour // for a document, which a pipeline may apply from a stale checkout
-)
+// undoWindow is how long after a plan was replaced a rollback to it is an undo.
+const undoWindow = 24 * time.Hour
 
 // DocumentID returns the same value for documents that are the same for the purpose of an undo.
 func DocumentID(b *configs.Bundle) string { return b.HashWithoutExternalDNS() }
@@ -40,12 +37,6 @@ func NewUndoStack(history []Entry) (s UndoStack, canUndo bool) {
 		}
 	}
 	return s, canUndo
-}
-
-// IsUndo reports whether applying a document, as opposed to naming its version, is an undo.
-func (s UndoStack) IsUndo(documentID string, now time.Time) bool {
-	i := s.Find(documentID, now)
-	return i >= 0 && now.Sub(s[i+1].At) < documentWindow
 }
 
 // Find returns the position of a document that was recently replaced, or -1.

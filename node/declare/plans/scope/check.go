@@ -111,6 +111,8 @@ func (c change) checkObject(o object) error {
 		return errors.New("is the gateway profile, whose health check applies to all profiles")
 	case c.before.has(o) && !owned:
 		return errors.New("would change, but does not belong only to the token's profiles")
+	case o.kind == api && strings.Contains(c.after.content[o], `"skipEnclosing":true`):
+		return errors.New("has skipEnclosing, which lets it skip the access checks of others and requires an unrestricted token")
 	case c.after.has(o) && !stillOwned:
 		return fmt.Errorf("would not belong only to the token's profiles%s", c.hint(o))
 	}

@@ -21,13 +21,14 @@ import (
 )
 
 const (
-	window       = time.Hour // how long something counts as used after its last traffic
+	window       = time.Hour       // how long something counts as used after its last traffic
+	failingFor   = 2 * time.Minute // how long an API counts as failing, unless a request works
 	collectEvery = 2 * time.Second
 	saveEvery    = 5 * time.Minute // new keys are saved immediately
 
 	stateFile = "usage"
 
-	// callUsed returns those of the given keys that have had traffic.
+	// callUsed returns those of the given keys that have had traffic, and are not failing now.
 	callUsed rpc.Method[[]plandiff.TrafficKey, []plandiff.TrafficKey] = "used"
 )
 
@@ -40,8 +41,8 @@ type Options struct {
 	Group        *lifecycle.Group
 	Logger       *slog.Logger
 
-	Live      func() *snapshot.Live                  // returns nil until there is a plan
-	APIs      func(used func(api, operation string)) // reports those used since the last call
+	Live      func() *snapshot.Live                               // returns nil until there is a plan
+	APIs      func(used func(api, operation string, worked bool)) // reports those used since the last call
 	Listeners func() []l4.ListenerStatus
 }
 
@@ -53,8 +54,9 @@ type Tracker struct {
 
 	mu          sync.Mutex
 	last        map[plandiff.TrafficKey]time.Time
-	connections map[string]uint64 // finished connections of each listener at the last collection
-	unsaved     bool              // keys were added or have expired
+	failed      map[plandiff.TrafficKey]time.Time // when all its requests failed, if none has worked since
+	connections map[string]uint64                 // finished connections of each listener at the last collection
+	unsaved     bool                              // keys were added or have expired
 
 	saving sync.Mutex
 	saved  time.Time
@@ -63,6 +65,7 @@ type Tracker struct {
 // New returns a Tracker that knows the traffic from before the node's restart.
 func New(o Options) *Tracker {
 	t := &Tracker{opts: o, last: map[plandiff.TrafficKey]time.Time{}, saved: time.Now()}
+	t.failed = map[plandiff.TrafficKey]time.Time{}
 	var ages map[plandiff.TrafficKey]time.Duration
 	o.State.Restore(stateFile, "traffic from before the restart is unknown", statefile.JSON(&ages))
 	for key, age := range ages {
@@ -97,20 +100,24 @@ func (t *Tracker) collect(l *snapshot.Live) {
 	}
 	t.collecting.Lock()
 	defer t.collecting.Unlock()
-	var keys []plandiff.TrafficKey
+	var keys, failed []plandiff.TrafficKey
 	l.View.TakeUsed(
 		func(name routing.ProfileName) { keys = append(keys, plandiff.ProfileTraffic(name)) },
 		func(name dnswire.Name, rrtype uint16) { keys = append(keys, plandiff.RecordTraffic(name, rrtype)) },
 	)
-	t.opts.APIs(func(api, operation string) {
-		keys = append(keys, plandiff.APITraffic(api, operation), plandiff.AnyAPITraffic)
+	t.opts.APIs(func(api, operation string, worked bool) {
+		list := &failed
+		if worked {
+			list = &keys
+		}
+		*list = append(*list, plandiff.APITraffic(api, operation), plandiff.AnyAPITraffic)
 	})
-	t.record(time.Now(), keys, t.opts.Listeners())
+	t.record(time.Now(), keys, failed, t.opts.Listeners())
 }
 
 // record notes keys as used now, along with the listeners that have connections or
 // have had new ones, and forgets what has expired.
-func (t *Tracker) record(now time.Time, keys []plandiff.TrafficKey, listeners []l4.ListenerStatus) {
+func (t *Tracker) record(now time.Time, keys, failed []plandiff.TrafficKey, listeners []l4.ListenerStatus) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	connections := map[string]uint64{}
@@ -125,9 +132,14 @@ func (t *Tracker) record(now time.Time, keys []plandiff.TrafficKey, listeners []
 	}
 	t.connections = connections
 	before := len(t.last)
+	for _, key := range failed {
+		t.failed[key] = now
+	}
 	for _, key := range keys {
 		t.last[key] = now
+		delete(t.failed, key)
 	}
+	maps.DeleteFunc(t.failed, func(_ plandiff.TrafficKey, at time.Time) bool { return now.Sub(at) >= failingFor })
 	added := len(t.last)
 	maps.DeleteFunc(t.last, func(_ plandiff.TrafficKey, at time.Time) bool { return now.Sub(at) >= window })
 	t.unsaved = t.unsaved || added != before || added != len(t.last)
@@ -160,5 +172,6 @@ func (t *Tracker) handleUsed(_ context.Context, _ cluster.NodeID, keys []plandif
 	t.collect(t.opts.Live())
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(keys), func(key plandiff.TrafficKey) bool { return t.last[key].IsZero() }), nil
+	needsNoProtection := func(key plandiff.TrafficKey) bool { return t.last[key].IsZero() || !t.failed[key].IsZero() }
+	return slices.DeleteFunc(slices.Clone(keys), needsNoProtection), nil
 }

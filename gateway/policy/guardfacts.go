@@ -1,0 +1,224 @@
+package policy
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// accessFacts is what Program.Guards needs to know about an element.
+type accessFacts struct {
+	guards   []Guard // without Name and When
+	write    write
+	branches []branchFacts
+}
+
+// write is a change to the request or to a variable.
+type write struct {
+	target string // in lower case, as the text of a reader would mention it; empty if it can affect every check
+	text   string // empty if the element changes nothing
+}
+
+type branchFacts struct{ name, condition string }
+
+// factsOf returns nil for an element that matters only through its nested steps, if at all.
+func factsOf(e *element) *accessFacts {
+	writes := func(target string) *accessFacts { return &accessFacts{write: write{target, e.canonical()}} }
+	switch e.name {
+	case "choose":
+		return &accessFacts{branches: branchesOf(e)}
+	case "ip-filter":
+		return &accessFacts{guards: addressGuards(e)}
+	case "check-header", "validate-client-certificate", "validate-jwt", "validate-azure-ad-token":
+		return credentialFacts(e)
+	case "return-response", "mock-response":
+		if isRefusal(e) {
+			return &accessFacts{guards: []Guard{{}}}
+		} else if strings.Contains(strings.ToLower(e.canonical()), "variable") { // it may return what it has fetched
+			return writes("")
+		}
+		return &accessFacts{}
+	case "set-header", "set-query-parameter", "set-variable":
+		return writes(e.attribute("name").target())
+	case "send-request", "cache-lookup-value":
+		return writes(cmp.Or(e.attribute("response-variable-name"), e.attribute("variable-name")).target())
+	case "authentication-basic", "authentication-managed-identity":
+		return writes(cmp.Or(e.attribute("output-token-variable-name").target(), `"authorization"`))
+	case "rewrite-uri":
+		return writes(".url")
+	case "set-method", "set-body":
+		return writes("." + strings.TrimPrefix(e.name, "set-"))
+	case "send-one-way-request":
+		return &accessFacts{}
+	}
+	return nil
+}
+
+// target returns the write.target for the name in an attribute.
+func (a *attribute) target() string {
+	if name, ok := a.literal(); ok {
+		return `"` + strings.ToLower(strings.TrimSpace(name)) + `"`
+	}
+	return ""
+}
+
+func branchesOf(choose *element) (out []branchFacts) {
+	for i, child := range choose.children {
+		if child.name == "otherwise" {
+			out = append(out, branchFacts{name: child.name})
+		} else {
+			out = append(out, branchFacts{fmt.Sprintf("when[%d]", i+1), child.canonicalTag()})
+		}
+	}
+	return out
+}
+
+// isRefusal reports whether a response denies access, or may send the client to a sign-in page.
+func isRefusal(e *element) bool {
+	code := e.attribute("status-code")
+	for _, child := range e.children {
+		code = cmp.Or(child.attribute("code"), code)
+	}
+	text, constant := code.literal()
+	switch status, _ := strconv.Atoi(strings.TrimSpace(text)); status {
+	case http.StatusFound, http.StatusSeeOther, http.StatusTemporaryRedirect:
+		return true
+	case http.StatusTooManyRequests:
+		return false
+	default:
+		return status/100 == 4 || code != nil && !constant
+	}
+}
+
+// addressGuards returns one guard for a list of allowed addresses, and one for each forbidden entry.
+func addressGuards(e *element) (out []Guard) {
+	action, constant := e.attribute("action").literal()
+	var listed []Range
+	for _, child := range e.children {
+		from, _ := child.attribute("from").literal()
+		to, _ := child.attribute("to").literal()
+		first, err := parseAddress(cmp.Or(from, canonicalParts(child.parts)))
+		last, _ := parseAddress(cmp.Or(to, canonicalParts(child.parts)))
+		constant = constant && err == nil
+		family := strconv.FormatBool(first.Is6())
+		listed = append(listed, Range{family + string(first.AsSlice()), Only(family + string(last.AsSlice())).To})
+	}
+	switch {
+	case !constant:
+		return []Guard{{Test: e.canonical()}}
+	case strings.EqualFold(strings.TrimSpace(action), "allow"):
+		return []Guard{{Test: e.name, Allowed: listed}}
+	}
+	for _, r := range listed {
+		out = append(out, Guard{Test: e.name, Allowed: []Range{{"", r.From}, AtLeast(r.To)}})
+	}
+	return out
+}
+
+// credentialFacts splits the check of a header, a token or a certificate into one guard for each of its lists.
+func credentialFacts(e *element) *accessFacts {
+	out, test, lists := &accessFacts{}, e.canonicalTag(), map[string][]Range{}
+	if ignored, _ := e.attribute("ignore-error").literal(); strings.EqualFold(strings.TrimSpace(ignored), "true") {
+		return out
+	}
+	if e.name == "validate-azure-ad-token" {
+		test += `"Authorization"` // where it looks by default
+	}
+	if variable := e.attribute("output-token-variable-name"); variable != nil {
+		out.write = write{variable.target(), test}
+	}
+	out.guards = []Guard{{Test: test}}
+	allow := func(list string, values ...*element) {
+		for _, v := range values {
+			lists[list] = append(lists[list], Only(v.canonical()))
+		}
+	}
+	for _, child := range e.children {
+		switch child.name {
+		case "value":
+			allow("values", child)
+		case "openid-config":
+			allow("issuer-signing-keys", child)
+			allow("issuers", child)
+		case "backend-application-ids":
+			allow("audiences", child.children...)
+		case "required-claims":
+			out.guards = append(out.guards, claimGuards(test, child.children)...)
+		case "decryption-keys": // the token inside is checked like any other
+		default:
+			allow(child.name, child.children...)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(lists)) {
+		// What an expression in the list reads is an input of the test.
+		out.guards = append(out.guards, Guard{Test: test + name + expressionsIn(lists[name]), Allowed: lists[name]})
+	}
+	return out
+}
+
+func expressionsIn(values []Range) string {
+	var out strings.Builder
+	for _, v := range values {
+		if strings.Contains(v.From, "context.") {
+			out.WriteString(v.From)
+		}
+	}
+	return out.String()
+}
+
+func claimGuards(test string, claims []*element) (out []Guard) {
+	for _, claim := range claims {
+		g := Guard{Test: test + claim.canonicalTag()}
+		match, _ := claim.attribute("match").literal()
+		for _, v := range claim.children {
+			if strings.EqualFold(strings.TrimSpace(match), "all") || claim.attribute("match") == nil {
+				out = append(out, Guard{Test: g.Test + v.canonical()})
+			} else {
+				g.Allowed = append(g.Allowed, Only(v.canonical()))
+			}
+		}
+		g.Test += expressionsIn(g.Allowed)
+		out = append(out, g)
+	}
+	return out
+}
+
+// canonical returns the text of an element without comments, layout and the attributes that only word a refusal.
+func (e *element) canonical() string {
+	var out strings.Builder
+	out.WriteString(e.canonicalTag() + canonicalParts(e.parts))
+	for _, child := range e.children {
+		out.WriteString(child.canonical())
+	}
+	return out.String() + "</>"
+}
+
+func (e *element) canonicalTag() string {
+	var attributes []string
+	for _, a := range e.attributes {
+		if a.name != "id" && a.name != "output-token-variable-name" && !strings.HasPrefix(a.name, "failed-") {
+			attributes = append(attributes, " "+a.name+`="`+canonicalParts(a.parts)+`"`)
+		}
+	}
+	slices.Sort(attributes)
+	return "<" + e.name + strings.Join(attributes, "") + ">"
+}
+
+func canonicalParts(parts []part) string {
+	var out strings.Builder
+	for _, p := range parts {
+		if p.code != nil {
+			out.WriteString("@" + strings.ReplaceAll(p.code.raw, "&quot;", `"`))
+		} else {
+			out.WriteString(p.text.value)
+		}
+	}
+	return strings.TrimSpace(out.String())
+}
+
+func digest(text string) string { return fmt.Sprintf("%.16x", sha256.Sum256([]byte(text))) }

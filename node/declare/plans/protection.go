@@ -1,0 +1,69 @@
+package plans
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"meridian/cluster/intent"
+	"meridian/internal/catalogue"
+	"meridian/node/base/members"
+	"meridian/node/base/planhead"
+	"meridian/node/declare/plans/planstore"
+	"meridian/node/state/safety"
+	"meridian/node/state/snapshot"
+)
+
+// openings describes the ways in which g lets in clients that before refuses. before may be nil.
+func openings(o *Options, before, g *snapshot.Generation) []string {
+	if before == nil || before.Bundle.Hash == g.Bundle.Hash {
+		return nil
+	}
+	hasBackend := func(n members.Registration) bool { return n.Has(intent.RoleGateway) && !n.NoBackend }
+	hasDefault := o.HasDefaultBackend || slices.ContainsFunc(o.Members.Others(), hasBackend)
+	return before.Service.OpenedBy(g.Service, hasDefault, o.Subscriptions())
+}
+
+// checkProtection fails if g lets more clients in than before, unless its document confirms that.
+// The confirmation names the version of before, so it is never valid for a later change.
+func checkProtection(o *Options, before, g *snapshot.Generation) []safety.Violation {
+	opened := openings(o, before, g)
+	if len(opened) == 0 {
+		return nil
+	}
+	version := planhead.ShowVersion(before.Version).Text
+	if g.Service.AllowOpening == version {
+		return nil
+	}
+	return []safety.Violation{{Rule: catalogue.CheckProtection, Text: fmt.Sprintf(
+		"the plan lets more clients in: %s. If that is intended, set safety.allowOpening: %q in the service document, "+
+			"or use --bypass %s with the command", listOpenings(opened), version, catalogue.CheckProtection)}}
+}
+
+func listOpenings(opened []string) string {
+	const most = 10
+	if more := len(opened) - most; more > 0 {
+		opened = append(opened[:most:most], fmt.Sprintf("and %d more", more))
+	}
+	return strings.Join(opened, "; ")
+}
+
+// checkSuperseding refuses the plan g of another branch if it lacks a protection that the active plan has. Its primary
+// never saw the active plan, so nobody has confirmed that. Dismissing the superseded plan does.
+func (fo *Follower) checkSuperseding(before *snapshot.Live, g *snapshot.Generation, h planhead.Head) error {
+	if before == nil || before.Provisional() {
+		return nil
+	}
+	v, ancestry := before.Version, h.Ancestry()
+	active, _ := fo.history.Find(v)
+	superseded := v.Seq >= h.Seq || ancestry.ReachesBackTo(v) && !ancestry.Contains(v, active.WriterID)
+	if !superseded || active.Standalone || active.Hash == active.Parent.Hash || h.Resolved.Contains(v, active.WriterID) {
+		return nil
+	}
+	if opened := openings(fo.o, before.Generation, g); len(opened) > 0 {
+		return fmt.Errorf("it supersedes the active plan and lets more clients in: %s. To restore the active plan "+
+			"on all nodes, run: %s. To accept the other one, run: meridian plan dismiss %s",
+			listOpenings(opened), planstore.RestoreCommand(v), planhead.ShowVersion(v).Text)
+	}
+	return nil
+}
