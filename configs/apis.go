@@ -64,7 +64,7 @@ func (c *apiCompiler) compile() {
 	if hosts > maxAPIHosts {
 		c.r.Fail(yamldoc.Top("apis"), "the APIs have %d hosts in total; the limit is %d", hosts, maxAPIHosts)
 	}
-	c.warnOfHiddenAPIs()
+	c.checkHiddenAPIs()
 	c.checkCertificateHosts()
 	c.askForPolicies()
 }

@@ -136,3 +136,45 @@ func TestImportCertificates(t *testing.T) {
 		t.Errorf("got %s, want neither the key nor its password", all)
 	}
 }
+
+func TestNoNameBypassesAClientCertificate(t *testing.T) {
+	compile, _ := mutualCompiler(t)
+	const required = "clientAuth: {caFile: ca.pem, hosts: [{name: a.test, mode: require}]}\n"
+	for apis, bypassed := range map[string]bool{
+		"{name: x}":                                       true,
+		"{name: x, hosts: [a.test, b.test]}":              true,
+		"{name: x, hosts: ['*.test']}":                    true,
+		"{name: x, hosts: [a.test]}":                      false,
+		"{name: x, hosts: [a.test]}, {name: y}":           false,
+		"{name: x, hosts: [a.test], path: /x}, {name: y}": true,
+	} {
+		_, err := compile(required + "apis: [" + apis + "]")
+		if (err != nil) != bypassed || bypassed && !strings.Contains(err.Error(), "is also served without one") {
+			t.Errorf("%s: got %v, want a rejection: %t", apis, err, bypassed)
+		}
+	}
+}
+
+func TestClientAuthOpenings(t *testing.T) {
+	compile, _ := mutualCompiler(t)
+	service := func(files, mode string) *configs.Service {
+		s, err := compile("apis: [{name: x, hosts: [a.test]}]\nclientAuth: {" + files + ", hosts: [{name: a.test, mode: " + mode + "}]}")
+		if err != nil {
+			t.Fatal(err)
+		}
+		return s
+	}
+	strict := service("caFile: ca.pem, crlFile: ca.crl", "require")
+	for lost, weaker := range map[string]*configs.Service{
+		"the client certificate": service("caFile: ca.pem, crlFile: ca.crl", "request"),
+		"revocation list":        service("caFile: ca.pem", "require"),
+		"its limit to the CAs":   service("caFile: client.pem", "require"),
+	} {
+		if got := fmt.Sprint(strict.OpenedBy(weaker, false, nil)); !strings.Contains(got, lost) {
+			t.Errorf("got %s, want the loss of %s", got, lost)
+		}
+	}
+	if got := service("caFile: ca.pem", "request").OpenedBy(strict, false, nil); got != nil {
+		t.Errorf("requiring a certificate: got %q, want no opening", got)
+	}
+}

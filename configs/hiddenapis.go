@@ -1,47 +1,75 @@
 package configs
 
 import (
-	"maps"
+	"cmp"
+	"fmt"
+	"net/url"
 	"slices"
 	"strings"
 
 	"meridian/configs/yamldoc"
 	"meridian/gateway/pipeline"
-	"meridian/gateway/policy"
+	"meridian/gateway/policy/subscription"
 )
 
 // apiRoutes holds the position of each API by host and then by path, in lower case and without
 // a trailing slash. The host is * for an API that serves all hosts.
 type apiRoutes map[string]map[string]int
 
-// warnOfHiddenAPIs reports protected APIs whose requests go to an open API on some host, because
-// the gateway compares hosts before paths.
-func (c *apiCompiler) warnOfHiddenAPIs() {
+// checkHiddenAPIs reports protected APIs whose requests go to a less protected API on some host, because
+// the gateway compares hosts before paths. That is an error if both APIs have the same backend.
+func (c *apiCompiler) checkHiddenAPIs() {
 	if c.r.Failed() { // an API with an invalid policy would look open
 		return
 	}
 	apis, routes := c.out.APIs, routesOf(c.out.APIs)
-	weakest, strongest := make([]protection, len(apis)), make([]protection, len(apis))
-	for i := range apis {
-		weakest[i], strongest[i] = protectionOf(&apis[i])
-	}
-	hiddenBy := make([][]string, len(apis))
-	for _, host := range slices.Sorted(maps.Keys(routes)) {
+	hiddenBy := make([][]int, len(apis))
+	for host := range routes {
 		for _, broader := range broaderHosts(host) {
 			for path, i := range routes[broader] {
-				if winner, ok := routes.longest(host, path); ok && weakest[winner] < strongest[i] && winner != i {
-					hiddenBy[i] = append(hiddenBy[i], yamldoc.Quote(apis[winner].Name)+" on "+host)
+				if winner, ok := routes.longest(host, path); ok && !slices.Contains(apis[i].Hosts, host) {
+					hiddenBy[i] = append(hiddenBy[i], winner)
 				}
 			}
 		}
 	}
 	for i, winners := range hiddenBy {
 		if len(winners) > 0 {
-			c.r.Warn(yamldoc.Top("apis").Item(i), "API %s is protected, but requests for %s go to an open API with a more specific host: %s; "+
-				"set hosts to the exact names that it should serve, or protect the other API", yamldoc.Quote(apis[i].Name), apis[i].Path, Listed(slices.Compact(winners)))
+			slices.Sort(winners)
+			c.checkHidden(i, slices.Compact(winners))
 		}
 	}
 }
+
+func (c *apiCompiler) checkHidden(i int, winners []int) {
+	hidden, byName := &c.out.APIs[i], map[string]*pipeline.API{}
+	alone := pipeline.Config{APIs: []pipeline.API{*hidden}}
+	together := pipeline.Config{APIs: []pipeline.API{*hidden}}
+	for _, w := range winners {
+		together.APIs, byName[c.out.APIs[w].Name] = append(together.APIs, c.out.APIs[w]), &c.out.APIs[w]
+	}
+	var names []string
+	sameBackend := false
+	for _, o := range pipeline.Openings(alone, together, func(subscription.Scope) bool { return false }) {
+		if winner := byName[o.To]; winner != nil {
+			names = append(names, yamldoc.Quote(winner.Name)+" on "+Listed(winner.Hosts))
+			sameBackend = sameBackend || serverOf(winner) == serverOf(hidden)
+		}
+	}
+	if names == nil {
+		return
+	}
+	p := c.r.Problem(yamldoc.Top("apis").Item(i), fmt.Sprintf("API %s is protected, but requests for %s go to a less "+
+		"protected API with a more specific host: %s; set hosts to the exact names that it should serve, or protect the other API",
+		yamldoc.Quote(hidden.Name), hidden.Path, Listed(slices.Compact(names))))
+	if p.Warning = true; sameBackend {
+		c.refuseUnsafe(p.Message, p)
+	} else {
+		c.r.AddProblem(p)
+	}
+}
+
+func serverOf(a *pipeline.API) string { return a.Backend + cmp.Or(a.URL, &url.URL{}).Host }
 
 func routesOf(apis []pipeline.API) apiRoutes {
 	out := apiRoutes{}
@@ -92,57 +120,4 @@ func broaderHosts(host string) (out []string) {
 		out = append(out, "*."+parent)
 	}
 	return append(out, pipeline.AnyHost)
-}
-
-// protection says how strictly callers are checked. A filter that all APIs inherit must not
-// conceal that only one of them requires credentials.
-type protection uint8
-
-const (
-	unprotected   protection = iota
-	filtered                 // by a global policy that checks an address or a header
-	restricted               // by such a policy of the API, or by one that reads the client certificate
-	authenticated            // by a subscription key, a token or a validated certificate
-)
-
-// protectionOf returns the weakest and the strongest protection of an API's operations.
-func protectionOf(a *pipeline.API) (weakest, strongest protection) {
-	open := slices.IndexFunc(a.Products, func(p *pipeline.Product) bool { return !p.SubscriptionRequired })
-	if a.SubscriptionRequired && open < 0 {
-		return authenticated, authenticated
-	}
-	operations := a.Operations
-	if len(operations) == 0 {
-		operations = []pipeline.Operation{{Program: a.Program}}
-	}
-	weakest = authenticated
-	for i := range operations {
-		program := operations[i].Program
-		if open >= 0 {
-			program = program.WithProduct(a.Products[open].Policies)
-		}
-		p := protectionBy(program)
-		weakest, strongest = min(weakest, p), max(strongest, p)
-	}
-	return weakest, strongest
-}
-
-// protectionBy returns the protection that a policy gives. It recognizes check-header, ip-filter, and the
-// checks of tokens and client certificates.
-func protectionBy(program *policy.Program) protection {
-	out := unprotected
-	if program.ReadsClientCertificate() {
-		out = restricted
-	}
-	for _, e := range program.Outline() {
-		switch e.Element {
-		case "validate-jwt", "validate-azure-ad-token", "validate-client-certificate":
-			return authenticated
-		case "check-header", "ip-filter":
-			if out = max(out, filtered); e.Scope != policy.ScopeGlobal {
-				out = restricted
-			}
-		}
-	}
-	return out
 }

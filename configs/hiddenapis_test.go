@@ -12,7 +12,7 @@ func TestHiddenAPIs(t *testing.T) {
 	const (
 		site, key = "hosts: [www.shop.de]", "path: /admin, subscriptionRequired: true"
 		jwt       = `jwt: {issuer: "https://login.shop.de", audience: a}`
-		filter    = `<policies><inbound><ip-filter action="allow"><address>192.0.2.1</address></ip-filter></inbound></policies>`
+		filter    = `<policies><inbound><base /><ip-filter action="allow"><address>192.0.2.1</address></ip-filter></inbound></policies>`
 	)
 	for _, c := range []struct {
 		site, admin, rest string
@@ -26,7 +26,8 @@ func TestHiddenAPIs(t *testing.T) {
 		{"hosts: ['*.eu.shop.de']", key + ", hosts: ['*.shop.de']", "", true},
 		{site + ", subscriptionRequired: true", key, "products: [{name: free, subscriptionRequired: false, apis: [site]}]", true},
 		{site, "path: /admin", "policies: {file: filter.xml}", false},
-		{site + ", " + jwt, key, "", false},
+		{site + ", " + jwt, key, "", true},
+		{site + ", " + jwt, "path: /admin, " + jwt, "", false},
 		{site + ", path: /adm", key, "", false},
 		{site + ", path: /admin/public", key, "", false},
 		{site, key + ", hosts: ['*.shop.de', www.shop.de]", "", false},
@@ -39,9 +40,10 @@ func TestHiddenAPIs(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got := fmt.Sprint(compileBundle(t, b).Warnings)
-		if hidden := strings.Contains(got, `API "admin" is protected`) && strings.Contains(got, `"site" on `); hidden != c.hidden {
-			t.Errorf("%+v: got warnings %s", c, got)
+		_, err = b.Compile(configs.Options{})
+		got := fmt.Sprint(err)
+		if hidden := strings.Contains(got, `API "admin" is protected`) && strings.Contains(got, `"site" on `); hidden != c.hidden || !hidden && err != nil {
+			t.Errorf("%+v: got %s", c, got)
 		}
 	}
 }

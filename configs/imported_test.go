@@ -110,7 +110,7 @@ func TestImportWithoutPolicies(t *testing.T) {
 		}
 		return out
 	}
-	if got, want := names(false), []string{"open 0", "half 1"}; !slices.Equal(got, want) {
+	if got, want := names(false), []string{"open 0", "half 2"}; !slices.Equal(got, want) {
 		t.Errorf("got %q; want %q", got, want)
 	}
 	if got, want := names(true), []string{"open 0", "guarded 0", "half 2"}; !slices.Equal(got, want) {

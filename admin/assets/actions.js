@@ -68,10 +68,11 @@ export const resetBreaker = (name) => actionButton("Reset breaker", {
   text: "The circuit breaker will be closed on every gateway, and its failure count will start from zero.",
 });
 
-export const rollBackPlan = (to) => actionButton("Undo change", {
+// rollBackPlan confirms the safety check protection if opened says which clients the rollback lets in.
+export const rollBackPlan = (to, opened) => actionButton("Undo change", {
   title: to ? `Undo change and return to plan ${to}` : "Undo change to the plan", submitLabel: "Undo", danger: true,
-  method: "POST", path: path("plan", "rollback"), body: { to: to ?? "previous" },
-  text: "The plan from before the change will be applied as a new version. Overrides stay in effect.",
+  method: "POST", path: path("plan", "rollback"), body: { to: to ?? "previous", ...(opened && { bypass: ["protection"] }) },
+  text: `The plan from before the change will be applied as a new version. Overrides stay in effect.${opened ? ` This lets more clients in: ${opened}.` : ""}`,
 });
 
 const clearForcedStatus = (target) => actionButton("Clear override", {
@@ -117,8 +118,8 @@ export function problemAction(problem, page) {
     const location = { id: locationID, name: locationID, ...locations.find((l) => l.id === locationID), disableGateway };
     return !limited && toggleLocation(location, page, ` ${location.name}`);
   };
-  const undoTo = problem.change && problem.text.match(/meridian plan rollback (\S+) --reason WHY/)?.[1];
-  if (undoTo && !limited) return rollBackPlan(undoTo);
+  const undo = problem.change && problem.text.match(/meridian plan rollback (\S+) --reason WHY(?: --bypass protection \((.*)\))?/);
+  if (undo && !limited) return rollBackPlan(undo[1], undo[2]);
   switch (problem.code) {
     case "location_avoided":
     case "location_returning":

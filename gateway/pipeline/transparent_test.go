@@ -1,7 +1,10 @@
 package pipeline
 
 import (
+	"fmt"
+	"io"
 	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"strings"
 	"testing"
@@ -133,6 +136,33 @@ func TestMalformedHostsSelectTheirOwnAPI(t *testing.T) {
 	} {
 		if got := hostOf(host); got != want {
 			t.Errorf("%s: got %s, want %s", host, got, want)
+		}
+	}
+}
+
+func TestUnpublishedHost(t *testing.T) {
+	s := newStage(t)
+	s.backend("b", func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, r.Host, r.URL) }, func(b *backend.Backend) {
+		b.HostHeader = backend.HostOfClient
+	})
+	s.config.Default, s.config.Publishes = "b", func(host string) bool { return host == "www.test" }
+	header := program(t, `<set-header name="A"><value>1</value></set-header>`)
+	s.config.APIs = []API{
+		{Name: "plain", Path: "/plain", Backend: "b", HostHeader: backend.HostOfClient},
+		{Name: "policy", Path: "/policy", Backend: "b", HostHeader: backend.HostOfClient, Program: header},
+		{Name: "any", Path: "/any", Backend: "b", HostHeader: backend.HostOfClient, ForwardsAnyHost: true},
+	}
+	s.apply()
+	for _, path := range []string{"/plain/a%2Fb?c", "/policy/a%2Fb?c", "/any/a%2Fb?c", "/a%2Fb?c"} {
+		for host, kept := range map[string]bool{"WWW.test:8443": true, "grafana.internal": strings.HasPrefix(path, "/any")} {
+			res, err := s.RoundTrip(httptest.NewRequest(http.MethodGet, "http://"+host+path, nil))
+			if err != nil {
+				t.Fatal(err)
+			}
+			got, _ := io.ReadAll(res.Body)
+			if res.Body.Close(); strings.HasPrefix(string(got), host) != kept || !strings.HasSuffix(string(got), "/a%2Fb?c") {
+				t.Errorf("%s%s: the backend got %s, want the client's Host: %t", host, path, got, kept)
+			}
 		}
 	}
 }

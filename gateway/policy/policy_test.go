@@ -104,7 +104,8 @@ func TestLink(t *testing.T) {
 		{"nothing", nil, ""},
 		{"from the outside in", []*Tree{read(t, ScopeGlobal, around("g")), nil, read(t, ScopeAPI, around("a")), read(t, ScopeOperation, around("o"))}, "o1,a1,g1,g2,a2,o2"},
 		{"without base", []*Tree{read(t, ScopeGlobal, around("g")), read(t, ScopeAPI, "<policies><inbound>"+mark("a")+"</inbound></policies>"), read(t, ScopeOperation, around("o"))}, "o1,a,o2"},
-		{"no section", []*Tree{read(t, ScopeGlobal, around("g")), read(t, ScopeAPI, "<policies><backend><base /></backend></policies>")}, ""},
+		{"no section", []*Tree{read(t, ScopeGlobal, around("g")), read(t, ScopeAPI, "<policies><backend><base /></backend></policies>")}, "g1,g2"},
+		{"no section, skipping", []*Tree{read(t, ScopeGlobal, around("g")), read(t, ScopeAPI, "<policies />").SkippingEnclosing()}, ""},
 		{"a snippet", []*Tree{read(t, ScopeGlobal, around("g")), read(t, ScopeAPI, mark("s"))}, "g1,g2,s"},
 		{"a base inside", []*Tree{read(t, ScopeGlobal, around("g")), read(t, ScopeAPI, `<policies><inbound><choose><when condition="true"><base /></when></choose></inbound></policies>`)}, "g1,g2"},
 	}

@@ -13,8 +13,8 @@ func TestSkippedChecks(t *testing.T) {
 		{`<cache-lookup/>`, filter, ""},
 		{`<http-cache/>`, `<base/>` + filter, ""},
 		{filter, `<cache-lookup/><base/>`, "<ip-filter> is skipped"},
-		{filter, ``, "has no <base />, so requests skip <ip-filter> at p.xml:1"},
-		{filter, `<choose><when condition="true"><base/></when></choose>`, ""},
+		{filter, ``, "does not begin with <base />, so requests can skip <ip-filter> at p.xml:1"},
+		{filter, `<choose><when condition="true"><base/></when></choose>`, "can skip <ip-filter>"},
 		{``, `<choose><when condition="true"><cache-lookup/></when><otherwise>` + filter + `</otherwise></choose>`, ""},
 	} {
 		p := Link(read(t, ScopeAPI, "<inbound>"+c.api+"</inbound>")).WithProduct(read(t, ScopeProduct, "<inbound>"+c.product+"</inbound>"))

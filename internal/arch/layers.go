@@ -82,7 +82,7 @@ func layers() []layer {
 		{path: "cluster", allow: []string{"internal/network/tcp", "internal/loglimit"}},
 		{path: "cluster/..."},
 		{path: "internal/drill", allow: []string{"healthprobe", "routing", "cluster/intent", "internal/success", "internal/text/calendar"}},
-		{path: "configs", allow: []string{"routing", "internal/text/textfile", "internal/text/duration", "internal/text/calendar", "internal/network/dnswire", "dnsserver/dnsconfig", "routing/geo", "healthprobe", "internal/drill", "internal/autoscale", "internal/autoscale/driver", "gateway/gatewayconfig", "gateway/policy", "gateway/pipeline", "gateway/backend", "gateway/backend/breaker", "gateway/mtls", "internal/certfile", "gateway/policy/identity"}},
+		{path: "configs", allow: []string{"routing", "internal/text/textfile", "internal/text/duration", "internal/text/calendar", "internal/network/dnswire", "dnsserver/dnsconfig", "routing/geo", "healthprobe", "internal/drill", "internal/autoscale", "internal/autoscale/driver", "gateway/gatewayconfig", "gateway/policy", "gateway/pipeline", "gateway/backend", "gateway/backend/breaker", "gateway/mtls", "internal/certfile", "gateway/policy/identity", "gateway/policy/subscription"}},
 		{path: "configs/importing/route53", allow: []string{"configs/importing", "routing", "routing/geo", "internal/network/dnswire", "internal/text/textfile", "internal/text/shorten"}},
 		{path: "configs/...", allow: []string{"configs/importing/route53", "configs/importing", "routing", "internal/network/dnswire", "gateway/policy", "internal/autoscale", "internal/text/textfile", "internal/text/escape", "internal/text/shorten"}},
 		{path: "configs/importing", allow: []string{"internal/text/escape", "internal/text/shorten"}},

@@ -158,10 +158,7 @@ func (ac *Activator) remember(before, g *snapshot.Generation, e api.Event) {
 	if e.By == byFile {
 		e.Text = "an edit of the service document (plan " + is + ")"
 	}
-	e.Text += ". To undo it, run: meridian plan rollback " + was + " --reason WHY"
-	if opened := openings(ac.o, g, before); len(opened) > 0 {
-		e.Text += " --bypass " + catalogue.CheckProtection + " (" + listOpenings(opened) + ")"
-	}
+	e.Text += ". To undo it, run: meridian plan rollback " + was + " --reason WHY" + confirmation(ac.o, g, before)
 	ac.mu.Lock()
 	defer ac.mu.Unlock()
 	ac.recent = append(ac.recent[max(0, len(ac.recent)+1-maxRecent):], e)

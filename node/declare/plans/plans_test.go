@@ -15,6 +15,7 @@ import (
 	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/configs/nodefile"
+	"meridian/gateway/policy/subscription"
 	"meridian/internal/catalogue"
 	"meridian/node/base/planhead"
 	"meridian/node/base/problems"
@@ -61,6 +62,8 @@ func newNode(t *testing.T, dir string, edit func(*Options)) *testNode {
 		Canary:            canary.New(canary.Options{Members: f.Members}),
 		CheckDependencies: func(context.Context, *snapshot.Generation, *snapshot.Generation, bool) []safety.Violation { return nil },
 		CheckTraffic:      func(context.Context, *snapshot.Generation, *snapshot.Generation) []safety.Violation { return nil },
+
+		Subscriptions: func() *subscription.Index { return nil },
 
 		Caller:   func(context.Context) string { return "" },
 		LocksOut: func(caller string, _, _ *configs.Service) (string, bool) { return caller, caller != "" },

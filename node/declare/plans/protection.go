@@ -40,6 +40,33 @@ func checkProtection(o *Options, before, g *snapshot.Generation) []safety.Violat
 			"or use --bypass %s with the command", listOpenings(opened), version, catalogue.CheckProtection)}}
 }
 
+// confirmation returns what advice must add to a command that replaces active with g.
+func confirmation(o *Options, active, g *snapshot.Generation) string {
+	if opened := openings(o, active, g); len(opened) > 0 {
+		return fmt.Sprintf(" --bypass %s (%s)", catalogue.CheckProtection, listOpenings(opened))
+	}
+	return ""
+}
+
+// restoreConfirmation returns the confirmation for a superseded plan, once this node has its document.
+func (st *Status) restoreConfirmation(v intent.PlanVersion) string {
+	l := st.o.Publisher.Load()
+	key := planHash(l) + v.Hash
+	if text, known := st.confirmations.Load(key); known {
+		return text.(string)
+	}
+	kept, err := st.history.Read(v)
+	if err != nil {
+		return ""
+	}
+	text := ""
+	if g, err := st.o.Compiler.Compile(kept.Bundle, kept.Source, v, l.GenerationOrNil()); err == nil {
+		text = confirmation(st.o, l.GenerationOrNil(), g)
+	}
+	st.confirmations.Store(key, text)
+	return text
+}
+
 func listOpenings(opened []string) string {
 	const most = 10
 	if more := len(opened) - most; more > 0 {

@@ -2,6 +2,7 @@ package plans
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"meridian/admin/api"
@@ -26,6 +27,8 @@ type Status struct {
 	failures *Failures
 	checks   *checker
 	loader   *Loader
+
+	confirmations sync.Map // results of restoreConfirmation, by the hashes of both plans
 }
 
 // Plan returns the active plan, its primary, and the plan that each node serves.
@@ -143,7 +146,8 @@ func (st *Status) ReportProblems(add problems.Add) {
 		add(catalogue.PlanFileIgnored, "plan", "%s differs from the plan: %s", st.o.File, st.file.whyIgnored())
 	}
 	for _, p := range st.history.Unresolved() {
-		add(catalogue.PlanSuperseded, "plan/"+planhead.ShowVersion(p.Version()).Text, "%s", planstore.DescribeSuperseded(p))
+		add(catalogue.PlanSuperseded, "plan/"+planhead.ShowVersion(p.Version()).Text, "%s%s",
+			planstore.DescribeSuperseded(p), st.restoreConfirmation(p.Version()))
 	}
 	if f := st.failures.fork(); f != nil {
 		add(catalogue.PlanFork, "plan", "two nodes acted as primary and committed different plans as version %s. "+

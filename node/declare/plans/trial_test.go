@@ -52,7 +52,7 @@ func (n *testNode) put(t *testing.T, host string, bypass ...string) (api.Change,
 }
 
 func TestUrgentChangesDoNotWaitForTrials(t *testing.T) {
-	for action, serial := range map[string]uint32{api.PreviousPlan: 3, "1": 4, "99": 4, "document": 4, "secret": 4} {
+	for action, serial := range map[string]uint32{api.PreviousPlan: 3, "1": 4, "99": 4, "secret": 4} {
 		clocktest.Bubble(t, func(t *testing.T) {
 			var secret atomic.Value
 			secret.Store("one")
@@ -67,8 +67,6 @@ func TestUrgentChangesDoNotWaitForTrials(t *testing.T) {
 			time.Sleep(time.Second)
 			start := time.Now()
 			switch action {
-			case "document":
-				_, err = n.put(t, "a.test")
 			case "secret":
 				secret.Store("two")
 				n.Recompiler.SyncSecrets(t.Context())
@@ -124,7 +122,7 @@ func TestFileInTrial(t *testing.T) {
 	})
 }
 
-func TestStaleOrForcedDocumentIsNoUndo(t *testing.T) {
+func TestOnlyARollbackIsAnUndo(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
 		n := startNode(t, t.TempDir(), withAPI("stale.test"), withTrials)
 		n.put(t, "forced.test", catalogue.CheckTrial)
@@ -137,17 +135,14 @@ func TestStaleOrForcedDocumentIsNoUndo(t *testing.T) {
 			_, err := n.put(t, host)
 			wantError(t, err, api.Conflict, "it removes traffic")
 		}
-		steps := [][]string{{"trial_skipped", "stale.test", catalogue.CheckLiveTraffic}, {"undo", "c.test"}}
-		for _, step := range steps {
-			c, err := n.put(t, step[1], step[2:]...)
-			if err != nil || len(c.Findings) != 1 || c.Findings[0].Rule != step[0] {
-				t.Errorf("got %+v, %v, want %s", c.Findings, err, step[0])
-			}
+		c, err := n.put(t, "forced.test", catalogue.CheckLiveTraffic)
+		if err != nil || len(c.Findings) != 1 || c.Findings[0].Rule != "trial_skipped" {
+			t.Errorf("got %+v, %v, want trial_skipped", c.Findings, err)
 		}
 		if _, err := n.Editor.RollbackPlan(t.Context(), "1", terms()); err != nil {
 			t.Error(err)
 		}
-		_, err := n.Editor.RollbackPlan(t.Context(), "3", terms())
+		_, err = n.Editor.RollbackPlan(t.Context(), "3", terms())
 		wantError(t, err, api.Conflict, "To roll back anyway, add --bypass liveTraffic")
 		n.o.CheckTraffic = n.o.DNSSEC.Accept // passes
 		if _, err := n.Editor.RollbackPlan(t.Context(), "3", terms()); err != nil {
@@ -166,7 +161,7 @@ func TestPreviousDocumentIsNoUndoHoursLater(t *testing.T) {
 		holdEveryPlan(n.o)
 		_, err := n.put(t, "stale.test")
 		wantError(t, err, api.Conflict, "meridian plan rollback VERSION")
-		if _, err := n.Editor.RollbackPlan(t.Context(), api.PreviousPlan, terms()); err != nil {
+		if _, err := n.Editor.RollbackPlan(t.Context(), "1", terms()); err != nil {
 			t.Error(err)
 		}
 	})

@@ -51,30 +51,16 @@ func TestRollbackOutlastsUnchangedFile(t *testing.T) {
 	}
 }
 
-func TestRestoredFileIsAnUndo(t *testing.T) {
+func TestRestoredFileIsChecked(t *testing.T) {
 	n := startNode(t, t.TempDir(), document("192.0.2.1"), nil)
 	n.mustLoad(t, document("192.0.2.2"))
-	n.mustLoad(t, document("192.0.2.3"))
 	holdEveryPlan(n.o)
-	n.mustLoad(t, document("192.0.2.2"))
-	n.Stop(t)
-	startNode(t, n.dir, document("192.0.2.1"), holdEveryPlan).wantActive(t, 5, "192.0.2.1")
-}
-
-func TestUndoReportsRemovedAuthentication(t *testing.T) {
-	open := document("192.0.2.1") + "apis:\n- name: all\n  path: /\n  serviceUrl: http://192.0.2.9\n"
-	for added, want := range map[string]string{
-		"  jwt: {issuer: 'https://login.test', audience: a}":                                    "from API all",
-		"- {name: pay, path: /pay, serviceUrl: 'http://192.0.2.9', subscriptionRequired: true}": "from API pay",
-		"  rateLimit: {calls: 1, period: 1m}":                                                   "",
-	} {
-		n := startNode(t, t.TempDir(), open, fromAPI)
-		n.mustLoad(t, open+added+"\n")
-		c, err := n.Editor.RollbackPlan(t.Context(), "1", terms())
-		if err != nil || (len(c.Findings) > 0) != (want != "") || want != "" && !strings.Contains(c.Findings[0].Text, want) {
-			t.Errorf("%s: got %+v, %v, want %q", added, c.Findings, err, want)
-		}
+	n.writeFile(t, document("192.0.2.1"))
+	if _, err := n.Loader.Reload(t.Context()); err == nil || !strings.Contains(err.Error(), "meridian plan rollback") {
+		t.Errorf("got %v, want the plan held, with the command that undoes a change", err)
 	}
+	n.Stop(t)
+	startNode(t, n.dir, document("192.0.2.1"), holdEveryPlan).wantActive(t, 2, "192.0.2.2")
 }
 
 // silentRPC reaches no node, although gossip does.
@@ -100,14 +86,13 @@ func TestSilentPeerDelaysPlanOnce(t *testing.T) {
 	})
 }
 
-func TestRollbackMentionsTheHeldChange(t *testing.T) {
+func TestRollbackAfterAHeldChangeUndoesNothing(t *testing.T) {
 	n := startNode(t, t.TempDir(), document("192.0.2.1"), nil)
 	n.mustLoad(t, document("192.0.2.2"))
 	holdEveryPlan(n.o)
 	n.writeFile(t, document("192.0.2.3"))
 	n.Loader.Reload(t.Context())
-	c, err := n.Editor.RollbackPlan(t.Context(), api.PreviousPlan, terms())
-	if err != nil || !strings.Contains(strings.Join(c.Notes, "\n"), "held change was never active") {
-		t.Errorf("got %q, %v, want a note about the held change", c.Notes, err)
-	}
+	_, err := n.Editor.RollbackPlan(t.Context(), api.PreviousPlan, terms())
+	wantError(t, err, api.Conflict, "needs no undo")
+	n.wantActive(t, 2, "192.0.2.2")
 }

@@ -347,7 +347,11 @@ func TestPromoteOverRefusedPlan(t *testing.T) {
 			newest := us.plan(t).Version
 			c.up(t, eu)
 			wait(t, "eu-1 refusing the plan", func() bool { return strings.Contains(statusOf(t, eu.Node, "plan_refused"), errFarAway.Error()) })
-			atlas.lenient.Store(usable)
+			if atlas.lenient.Store(usable); !usable {
+				_, err := eu.Declare.Plans.Editor.Promote(t.Context(), "eu-1", terms)
+				wantRefusal(t, "without the newest plan", err, api.Conflict, "--bypass newerPlan")
+				terms.Bypass = []string{"newerPlan"}
+			}
 
 			out := must[api.Change](t)(eu.Declare.Plans.Editor.Promote(t.Context(), "eu-1", terms))
 			want := older

@@ -52,11 +52,11 @@ func hasFinding(c api.Change, rule string) bool {
 
 // promoteWithWarning promotes a node, and requires a warning from the dry run
 // and from the promotion.
-func promoteWithWarning(t *testing.T, at *member, node, rule string) {
+func promoteWithWarning(t *testing.T, at *member, node, rule string, bypass ...string) {
 	t.Helper()
 	for _, dryRun := range []bool{true, false} {
 		terms, before := noWait(), at.term()
-		terms.DryRun = dryRun
+		terms.DryRun, terms.Bypass = dryRun, bypass
 		if out := must[api.Change](t)(at.Declare.Plans.Editor.Promote(t.Context(), node, terms)); !hasFinding(out, rule) {
 			t.Errorf("promoting %s, dry run %t: got findings %+v, want %s", node, dryRun, out.Findings, rule)
 		}
@@ -127,6 +127,34 @@ func TestUnchangedFileIsNotProposed(t *testing.T) {
 	}
 }
 
+// TestPromotionReopensNothing promotes a node that has missed the plan which protects an API.
+func TestPromotionReopensNothing(t *testing.T) {
+	t.Parallel()
+	document := func(keys string) string {
+		return shopPlan("192.0.2.1") + "apis: [{name: shop, serviceUrl: 'http://127.0.0.1:9'" + keys + "}]\n"
+	}
+	c := startRegions(t, document(""), byAPI()[:2])
+	us, eu := c.list[0], c.list[1]
+	c.awaitReachable(t)
+	c.down(t, eu)
+	protected := api.Bundle{Document: document(", subscriptionRequired: true")}
+	must[api.Change](t)(us.Declare.Plans.Editor.PutPlan(t.Context(), protected, "", noWait()))
+	lost := us.plan(t).Version
+	c.down(t, us)
+	c.up(t, eu)
+	promoteWithWarning(t, eu, "eu-1", "primary_unreachable")
+	c.up(t, us)
+	wait(t, "us-1 refuses the plan, and eu-1 reports the other", func() bool {
+		return strings.Contains(statusOf(t, us.Node, "plan_refused"), "API shop would lose its subscription key") &&
+			strings.Contains(statusOf(t, eu.Node, "plan_superseded"), lost.Text)
+	})
+	if got := us.plan(t).Version; got != lost {
+		t.Errorf("us-1 serves plan %s, want %s", got.Text, lost.Text)
+	}
+	must[api.Change](t)(eu.Declare.Plans.Editor.DismissPlan(t.Context(), lost.Text, noWait()))
+	wait(t, "us-1 follows after the dismissal", func() bool { return us.plan(t).Version == eu.plan(t).Version })
+}
+
 // TestSupersededPlan loses an acknowledged plan by a promotion. Every node must
 // report it until an operator restores or dismisses it.
 func TestSupersededPlan(t *testing.T) {
@@ -157,7 +185,9 @@ func TestSupersededPlan(t *testing.T) {
 			lost := us.plan(t).Version
 			c.down(t, us)
 			c.up(t, eu)
-			promoteWithWarning(t, eu, "eu-1", "primary_unreachable")
+			_, err := eu.Declare.Plans.Editor.Promote(t.Context(), "eu-1", noWait())
+			wantRefusal(t, "one location of three", err, api.Conflict, "--bypass majority")
+			promoteWithWarning(t, eu, "eu-1", "primary_unreachable", "majority")
 			if got := serial(t, eu.Node); uint64(got) <= lost.Seq {
 				t.Errorf("got serial %d after the promotion, but the old primary has used all up to %d", got, lost.Seq)
 			}

@@ -171,6 +171,7 @@ func (s *simulation) promoteAt(r, target *simRegion) {
 		return
 	}
 	s.submit(s.newChange(r, "promote %s", target.name), func(ctx context.Context, n *node.Node, t api.ChangeOptions) (api.Change, error) {
+		t.Bypass = append(t.Bypass, "majority", "newerPlan") // so that plans are superseded
 		return n.Declare.Plans.Editor.Promote(ctx, target.name, t)
 	})
 }

@@ -48,14 +48,14 @@ apis:
   - {name: shop, subscriptionRequired: true, hosts: [shop.gtm.example.com], backend: cart, policies: {file: shop.xml}}
   - {name: all, path: /all, backend: common, policies: {file: common.xml}}
 -- pay.xml
-<inbound><!--pay--></inbound>
+<inbound><base /><!--pay--></inbound>
 -- shop.xml
-<inbound><include-fragment fragment-id="sign" /><include-fragment fragment-id="greet" /><authentication-managed-identity resource="https://vault.example.net" /></inbound>
+<inbound><base /><include-fragment fragment-id="sign" /><include-fragment fragment-id="greet" /><authentication-managed-identity resource="https://vault.example.net" /></inbound>
 <backend><retry condition="true" count="1" interval="1"><forward-request /><set-backend-service backend-id="pay-lent" /></retry></backend>
 -- common.xml
-<inbound><!--common--></inbound>
+<inbound><base /><!--common--></inbound>
 -- gold.xml
-<inbound><include-fragment fragment-id="sign" /></inbound>
+<inbound><base /><include-fragment fragment-id="sign" /></inbound>
 -- sign.xml
 <fragment><set-header name="Signature"><value>{{signing}}</value></set-header></fragment>
 -- greet.xml

@@ -38,7 +38,7 @@ func TestDestinations(t *testing.T) {
 	const spare, target, flag = `"https://spare.example.net"`, "target: 192.0.2.8", "--allow-address"
 	backend := func(url, keys string) string { return edit(spare, `"`+url+`"`+keys) }
 	policy := func(xml string) string { return edit("<!--pay-->", xml) }
-	provider := policy(`<validate-jwt header-name="A"><openid-config url="https://id.example.net/" /></validate-jwt>`)
+	provider := policy(`<validate-jwt header-name="A"><openid-config url="https://id.example.net/" /><audiences><audience>a</audience></audiences></validate-jwt>`)
 	local := edit("192.0.2.1]", "127.0.0.1]")
 	probePort := func(port string) string {
 		return strings.NewReplacer(target+"}]", "target: 127.0.0.1}], monitorConfig: {protocol: HTTP, path: /metrics, port: "+port+"}").Replace(local)
@@ -72,9 +72,9 @@ func TestDestinations(t *testing.T) {
 		{name: "provider", grants: "id.example.net", after: provider},
 		{name: "provider under a wildcard", grants: "*.example.net", after: provider, want: "OpenID"},
 		{name: "jwt key", after: edit("backend: ledgers", `backend: ledgers, jwt: {issuer: "https://id.example.net", audiences: [a]}`), want: flag},
-		{name: "Entra ID", after: policy(`<validate-azure-ad-token tenant-id="common" />`)},
-		{name: "tenant URL", after: policy(`<validate-azure-ad-token tenant-id="https://10.2.0.1/t" />`), want: flag},
-		{name: "authority", after: policy(`<validate-azure-ad-token tenant-id="@("t")" authentication-endpoint="10.2.0.1" />`), want: flag},
+		{name: "Entra ID", after: policy(`<validate-azure-ad-token tenant-id="common"><audiences><audience>a</audience></audiences></validate-azure-ad-token>`)},
+		{name: "tenant URL", after: policy(`<validate-azure-ad-token tenant-id="https://10.2.0.1/t"><audiences><audience>a</audience></audiences></validate-azure-ad-token>`), want: flag},
+		{name: "authority", after: policy(`<validate-azure-ad-token tenant-id="@("t")" authentication-endpoint="10.2.0.1"><audiences><audience>a</audience></audiences></validate-azure-ad-token>`), want: flag},
 		{name: "redirects", after: edit("<!--pay--></inbound>", `</inbound><backend><forward-request follow-redirects="@(true)" /></backend>`), want: "follow-redirects"},
 		{name: "no redirects", after: edit("<!--pay--></inbound>", `</inbound><backend><forward-request follow-redirects="false" /></backend>`)},
 		{name: "public probe", after: edit(target, "target: 203.0.113.1")},

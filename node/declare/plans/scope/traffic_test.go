@@ -53,9 +53,15 @@ func TestGlobalCredentials(t *testing.T) {
 }
 
 func TestGlobalPolicyProtectsSharedBackends(t *testing.T) {
-	before := withGlobalPolicy(`<ip-filter action="allow"><address>192.0.2.7</address></ip-filter>`)
+	before := withGlobalPolicy(`<rate-limit-by-key calls="1" renewal-period="60" counter-key="all" />`)
 	expectCheck(t, "pay", "", before, strings.Replace(before, "file: common.xml", "file: new.xml", 1), "bypass the global policy")
 	expectCheck(t, "pay", "", before, strings.Replace(before, "file: pay.xml", "file: new.xml", 1), "")
+}
+
+func TestTeamCannotSkipAccessChecks(t *testing.T) {
+	before := withGlobalPolicy(`<ip-filter action="allow"><address>192.0.2.7</address></ip-filter>`)
+	after := strings.Replace(before, "file: pay.xml", "file: new.xml, skipEnclosing: true", 1)
+	expectCheck(t, "pay", "", before, after, "has skipEnclosing")
 }
 
 func TestComputedBackendWithCredential(t *testing.T) {

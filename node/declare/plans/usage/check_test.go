@@ -53,9 +53,9 @@ func options(t *testing.T, f *nodetest.Fixture, usedAPIs ...string) Options {
 		Node: nodetest.Name, DNS: true, Gateway: true, Members: f.Members, State: f.State, Group: f.Group, Logger: f.Logger,
 		Live:      func() *snapshot.Live { return l },
 		Listeners: func() []l4.ListenerStatus { return nil },
-		APIs: func(used func(api, operation string)) {
+		APIs: func(used func(api, operation string, worked bool)) {
 			for _, name := range usedAPIs {
-				used(name, "")
+				used(name, "", true)
 			}
 		},
 	}

@@ -6,6 +6,7 @@ import (
 
 	"meridian/configs/plandiff"
 	"meridian/gateway/l4"
+	"meridian/node/nodetest"
 )
 
 // TestTrafficExpires: traffic counts for an hour after it ends, and an open
@@ -17,11 +18,30 @@ func TestTrafficExpires(t *testing.T) {
 		{Name: "ended", Counts: l4.Counts{Outcomes: map[l4.Outcome]uint64{"here": 1}}},
 		{Name: "unused"},
 	}
-	tracker.record(start, []plandiff.TrafficKey{plandiff.APITraffic("orders", "")}, listeners)
-	if tracker.record(start.Add(window-time.Second), nil, listeners); len(tracker.last) != 3 {
+	tracker.record(start, []plandiff.TrafficKey{plandiff.APITraffic("orders", "")}, nil, listeners)
+	if tracker.record(start.Add(window-time.Second), nil, nil, listeners); len(tracker.last) != 3 {
 		t.Errorf("within the window: got %v, want the API and two listeners", tracker.last)
 	}
-	if tracker.record(start.Add(window), nil, listeners); len(tracker.last) != 1 || tracker.last[plandiff.ListenerTraffic("open")].IsZero() {
+	if tracker.record(start.Add(window), nil, nil, listeners); len(tracker.last) != 1 || tracker.last[plandiff.ListenerTraffic("open")].IsZero() {
 		t.Errorf("after the window: got %v, want only the open listener", tracker.last)
+	}
+}
+
+func TestFailingTrafficIsNotProtected(t *testing.T) {
+	var results []bool
+	o := options(t, nodetest.Open(t, t.TempDir()))
+	o.APIs = func(used func(api, operation string, worked bool)) {
+		for _, worked := range results {
+			used("orders", "", worked)
+		}
+	}
+	tracker, keys := New(o), []plandiff.TrafficKey{plandiff.APITraffic("orders", "")}
+	for i, step := range []struct {
+		results []bool
+		want    int
+	}{{[]bool{true}, 1}, {[]bool{false}, 0}, {nil, 0}, {[]bool{true}, 1}, {nil, 1}} {
+		if results = step.results; len(tracker.Used(t.Context(), keys)) != step.want {
+			t.Errorf("step %d: want %d used APIs", i, step.want)
+		}
 	}
 }
