@@ -29,7 +29,7 @@ type PoliciesDocument struct {
 	// Path of the policy XML file, relative to this document. The file must be in the
 	// document's directory or a subdirectory.
 	File string `json:"file" rule:"required,length=1024"`
-	// Allows this policy to skip the access checks of the enclosing scopes by leaving out <base />. Sections that
+	// Allows this policy to skip the access checks of the enclosing scopes by leaving out the element base. Sections that
 	// it lacks are then empty instead of inherited, as in Azure. A team's token cannot set it. Default: false.
 	SkipEnclosing bool `json:"skipEnclosing,omitempty"`
 }
@@ -45,8 +45,8 @@ type APIDocument struct {
 	// Base path of the API. If a request matches several APIs, the one with the longest
 	// path is used. Default: /.
 	Path string `json:"path,omitempty" rule:"blank,length=400"`
-	// Host names that the API serves, such as api.example.com or *.example.com. Default: all hosts, but
-	// backends receive the client's Host only if this document names it. With "*" alone, they can receive any.
+	// Host names that the API serves, such as api.example.com or *.example.com. Backends receive a client's Host only if
+	// this document names it, or if * is the only entry. Default: all hosts.
 	Hosts []string `json:"hosts,omitempty" rule:"items=100"`
 	// Name of the backend or pool that receives the requests. Cannot be combined with
 	// serviceUrl. Default: gateway.backend in the node file.

@@ -37,7 +37,7 @@ type hostIndex struct {
 	suffixes     map[string]hostOwner // wildcards of hostnames and APIs, which match all names below
 	fallback     hostOwner
 
-	addressed map[string]bool                // the names of gateways, and those whose static records have a gateway's address
+	mentioned map[string]bool                // see mentionedNames
 	existing  map[string]bool                // the names in the served zones, including empty non-terminals
 	below     map[string][]routing.ProfileID // the profiles that have a host below each name
 }
@@ -51,8 +51,16 @@ func (s *Service) ProfileOf(host string) (routing.ProfileID, HostMatch) {
 
 // Publishes reports whether the plan names a host, in lower case, as one that clients use.
 func (s *Service) Publishes(host string) bool {
-	_, listed := s.hostIndex.exact[host]
-	return listed || s.hostIndex.addressed[host] || s.hostIndex.find(host).match > HostFallback
+	x := &s.hostIndex
+	if x.mentioned[host] || x.find(host).match > HostFallback {
+		return true
+	}
+	for parent := range parentsOf(host) {
+		if x.mentioned[host[len(host)-len(parent)-1:]] {
+			return true
+		}
+	}
+	return false
 }
 
 // ProfilesOf returns the sorted profiles whose requests match one of an API's hosts, which may
@@ -150,7 +158,7 @@ func (c *hostCompiler) indexHosts() {
 	c.out.Hosts = map[string]routing.ProfileID{}
 	c.out.hostIndex = hostIndex{
 		exact: map[string]hostOwner{}, dnsWildcards: map[string]hostOwner{}, suffixes: map[string]hostOwner{},
-		existing: c.existingNames(), addressed: c.addressedNames(), below: map[string][]routing.ProfileID{},
+		existing: c.existingNames(), mentioned: c.mentionedNames(), below: map[string][]routing.ProfileID{},
 	}
 	x := &c.out.hostIndex
 	if gateway, exists := c.profiles.byName[c.gatewayName()]; exists {
@@ -197,8 +205,15 @@ func (c *hostCompiler) existingNames() map[string]bool {
 	return out
 }
 
-func (c *hostCompiler) addressedNames() map[string]bool {
+// mentionedNames returns the generated names, those whose static records have a gateway's address, and the hosts
+// of APIs. A wildcard has no *.
+func (c *hostCompiler) mentionedNames() map[string]bool {
 	out, ofGateway := map[string]bool{}, map[netip.Addr]bool{}
+	for i := range c.out.APIs {
+		for _, host := range c.out.APIs[i].Hosts {
+			out[strings.TrimPrefix(host, "*")] = true
+		}
+	}
 	for _, name := range c.zones.generatedNames() {
 		out[hostText(name)] = true
 	}
