@@ -217,7 +217,7 @@ func TestSupersededPlan(t *testing.T) {
 				return len(files) > 0
 			})
 			c.down(t, us)
-			_, err := jp.Declare.Plans.Editor.DismissPlan(t.Context(), first.Text, noWait())
+			_, err = jp.Declare.Plans.Editor.DismissPlan(t.Context(), first.Text, noWait())
 			wantRefusal(t, "dismissing an ancestor", err, api.Conflict, "not superseded")
 			if tt.name == "restore" {
 				must[api.Change](t)(jp.Declare.Plans.Editor.RollbackPlan(t.Context(), lost.Text, noWait()))

@@ -6,4 +6,7 @@
 #       want: ["client: 200"]    # texts that the new result must contain
 #
 # Every pattern must match a difference. Traffic that was served and now fails does not belong here.
-{}
+http2:
+  - reason: A client could reach a backend's private sites with a Host that the plan does not name.
+    requests: [node-backend]
+    want: ["Host: 127.0.0.11:9001", "client: 200"]
