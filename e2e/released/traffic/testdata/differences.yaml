@@ -9,4 +9,4 @@
 http2:
   - reason: A client could reach a backend's private sites with a Host that the plan does not name.
     requests: [node-backend]
-    want: ["Host: 127.0.0.11:9001", "client: 200"]
+    want: ["Host: 127.0.0.11:9001", "client: 204"]
