@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/danielgtaylor/huma/v2"
 
@@ -25,6 +27,7 @@ type gate struct {
 	tokens       Authenticator // nil if tokens are not configured
 	identities   Identities
 	required     bool
+	socket       string        // see Options.Socket
 	certificates *certificates // nil if TLS is disabled
 	roles        map[string]api.Role
 	failures     *rates // failed authentications by source address
@@ -34,8 +37,8 @@ type gate struct {
 func newGate(o Options, c *certificates) *gate {
 	return &gate{
 		tokens: o.Authenticator, required: o.RequireAuth, certificates: c, roles: o.TLS.ClientRoles,
-		identities: o.Sources.Identities,
-		failures:   newRates(float64(o.Limits.BadTokens), o.Limits.BadTokens), sessions: newSessions(),
+		identities: o.Sources.Identities, socket: o.Socket,
+		failures: newRates(float64(o.Limits.BadTokens), o.Limits.BadTokens), sessions: newSessions(),
 	}
 }
 
@@ -46,6 +49,21 @@ func (g *gate) inForce(c *caller) bool {
 	}
 	return g.required || c.beyond || g.clientCAs() || g.tokens != nil && g.tokens.AnyToken() ||
 		g.identities.Settings().Enabled
+}
+
+// waysIn tells a caller without credentials how to get some. Only local callers learn the socket's path.
+func (g *gate) waysIn(c *caller) string {
+	ways, server := "send a bearer token or a client certificate. ", ""
+	if g.identities.Settings().SignIn {
+		ways = "run meridian login, or " + ways
+	}
+	if g.socket == "" {
+		return ways + "To create a token on this node, first set admin.socket in its node file"
+	}
+	if path, err := filepath.Abs(g.socket); err == nil && !c.beyond {
+		server = " --server unix://" + path
+	}
+	return ways + "To create a token, run as root on the node: meridian" + server + " token create NAME --role admin"
 }
 
 func (g *gate) clientCAs() bool { return g.certificates != nil && g.certificates.files.ClientCAs != "" }
@@ -154,7 +172,7 @@ func (g *gate) certified(r *http.Request) (Principal, error) {
 	if !ok {
 		return Principal{}, api.Errorf(api.Unauthorized, "client certificate %.64q has no role; add the name to admin.clientRoles in the node file", name)
 	}
-	return Principal{Name: "cert:" + name, Role: role}, nil
+	return Principal{Name: "cert:" + name, Role: role, Expires: r.TLS.PeerCertificates[0].NotAfter.UTC()}, nil
 }
 
 // challenge is the WWW-Authenticate header of a 401.
@@ -173,6 +191,8 @@ func challenge(detail string) string {
 type Principal struct {
 	Name string
 	Role api.Role // empty if the caller is not authenticated
+
+	Expires time.Time // when the credential expires, in UTC; zero if it never does
 
 	Subject string // see api.Caller
 	Session string // ID of the session, if the caller has signed in
@@ -210,13 +230,11 @@ const (
 	certificateScheme = "certificate"
 )
 
-// securitySchemes are the ways to authenticate. None is needed over the unix
-// socket, nor over loopback if no authentication is in force.
+// securitySchemes are the ways to authenticate. None is needed over the unix socket.
 func securitySchemes() map[string]*huma.SecurityScheme {
 	return map[string]*huma.SecurityScheme{
 		bearerScheme: {Type: "http", Scheme: "bearer", Description: "A token created with POST /v1/tokens, " +
-			"the token of a session, or an identity token. " +
-			"It is always required from other machines, and over loopback once any token or identity provider exists."},
+			"the token of a session, or an identity token. It is not needed on the Unix socket."},
 		certificateScheme: {Type: "mutualTLS", Description: "A client certificate whose common name has a role in the node file."},
 	}
 }

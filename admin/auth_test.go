@@ -17,9 +17,10 @@ import (
 // fakeTokens knows the tokens "viewer-token", "operator-token" and
 // "admin-token" while any is true, and the limited "team-token".
 type fakeTokens struct {
-	any   atomic.Bool
-	asked atomic.Int64
-	err   error
+	expires time.Time
+	any     atomic.Bool
+	asked   atomic.Int64
+	err     error
 }
 
 func (f *fakeTokens) AnyToken() bool { return f.any.Load() }
@@ -36,7 +37,7 @@ func (f *fakeTokens) Authenticate(_ context.Context, bearer string) (admin.Princ
 	if _, err := api.ParseRole(role); err != nil || !ok || !f.any.Load() {
 		return admin.Principal{}, api.Errorf(api.Unauthorized, "unknown token")
 	}
-	return admin.Principal{Name: "a-" + role, Role: api.Role(role)}, nil
+	return admin.Principal{Name: "a-" + role, Role: api.Role(role), Expires: f.expires}, nil
 }
 
 func withTokens() *fakeTokens {
@@ -361,6 +362,40 @@ func TestPlanInScenario(t *testing.T) {
 		r.Body, r.ContentLength = io.NopCloser(strings.NewReader(tt.body)), int64(len(tt.body))
 		if resp, body := f.do(t, r); resp.StatusCode != tt.want {
 			t.Errorf("%.80s of %s: got %d %s, want %d", tt.body, tt.token, resp.StatusCode, body, tt.want)
+		}
+	}
+}
+
+func TestRefusalSaysHowToGetAToken(t *testing.T) {
+	var socket string
+	f := start(t, func(o *admin.Options) { o.Authenticator, o.RequireAuth, socket = &fakeTokens{}, true, o.Socket })
+	want := "meridian --server unix://" + socket + " token create"
+	if resp, body := f.get(t, "/v1/status"); resp.StatusCode != 401 || !strings.Contains(string(body), want) {
+		t.Errorf("got %d %s, want 401 and %q", resp.StatusCode, body, want)
+	}
+}
+
+func TestExpiringCredentialCannotExtendItself(t *testing.T) {
+	tokens := withTokens()
+	tokens.expires = time.Now().Add(time.Hour).UTC()
+	f := start(t, func(o *admin.Options) {
+		o.Authenticator, o.Sources = tokens, clusterSources(o.Sources, &fakeCluster{})
+	})
+	for _, tt := range []struct {
+		path, body string
+		status     int
+		want       string
+	}{
+		{"/v1/tokens", `{"name":"a","role":"viewer"}`, 403, "use --for 59m or less"},
+		{"/v1/tokens", `{"name":"a","role":"admin","for":"61m"}`, 403, "To create a permanent token"},
+		{"/v1/tokens", `{"name":"a","role":"admin","for":"50m"}`, 200, "expiresAt"},
+		{"/v1/cluster/keys", `{"do":"add","key":"AAAAAAAAAAAAAAAAAAAAAA=="}`, 403, "cannot add a gossip key"},
+		{"/v1/cluster/keys", `{"do":"rotate"}`, 403, "cannot add a gossip key"},
+		{"/v1/cluster/keys", `{"do":"remove","fingerprint":"k1"}`, 200, ""},
+	} {
+		resp, body := f.send(t, "POST", tt.path, tt.body, "Authorization", "Bearer admin-token")
+		if resp.StatusCode != tt.status || !strings.Contains(string(body), tt.want) {
+			t.Errorf("%s: got %d %s, want %d and %q", tt.body, resp.StatusCode, body, tt.status, tt.want)
 		}
 	}
 }

@@ -125,10 +125,7 @@ func refusalOf(ctx context.Context, log *slog.Logger, w http.ResponseWriter, err
 // admit refuses unauthenticated callers, except for public paths.
 func (g *guard) admit(w http.ResponseWriter, r *http.Request) (passes bool) {
 	if visitOf(r.Context()).principal.Role == "" && !monitors(r) && !public(r) {
-		ways := "send a bearer token or a client certificate, or use the Unix socket"
-		if g.gate.identities.Settings().SignIn {
-			ways = "run meridian login, " + ways
-		}
+		ways := g.gate.waysIn(callerOf(r.Context()))
 		return g.deny(w, r, api.Errorf(api.Unauthorized, "authentication is required; %s", ways))
 	}
 	return true

@@ -184,7 +184,7 @@ func (r *routes) endSessions(ctx context.Context, which string, t api.ChangeOpti
 	out, err := r.sources.Identities.EndSessions(ctx, which, t)
 	tokens, _ := r.sources.Tokens.Tokens(ctx) // the result must say that the sessions have ended
 	if names := tokensCreatedBy(person, tokens); len(names) > 0 {
-		note := "tokens created by " + person + " stay valid until you run meridian token delete: " +
+		note := "tokens created by " + person + " stay valid until they expire, or you run meridian token delete: " +
 			strings.Join(names, ", ")
 		if refused, ok := errors.AsType[*api.Error](err); ok {
 			return out, api.Errorf(refused.Kind, "%s; %s", refused.Detail, note)

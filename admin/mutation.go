@@ -340,6 +340,7 @@ func once[O any](ctx context.Context, r *replays, s spec, in any, key string, do
 		return none, fmt.Errorf("encoding the request: %w", err)
 	}
 	k := replayKey{caller: PrincipalOf(ctx), key: key}
+	k.caller.Expires = time.Time{} // a retry may use a renewed credential
 	sum := sha256.Sum256(append([]byte(s.id+"\n"), order...))
 	p, fresh := r.begin(k, sum)
 	if fresh {

@@ -65,6 +65,10 @@ func (r *routes) addNodes() {
 			if err := checkKeys(&in.Body); err != nil {
 				return api.Change{}, err
 			}
+			adds := in.Body.Do == "add" || in.Body.Do == "rotate"
+			if adds && !PrincipalOf(ctx).Expires.IsZero() { // the caller learns the key, and could join as a node
+				return api.Change{}, refuseOutliving(ctx, "add a gossip key. Instead, "+usePermanentCredential)
+			}
 			return cluster.ChangeKeys(ctx, in.Body, t)
 		}}
 	})

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/internal/text/duration"
 	"meridian/routing"
 )
 
@@ -133,13 +134,38 @@ func (r *routes) addToken(ctx context.Context, o api.TokenOrder, t api.ChangeOpt
 	if life > 0 {
 		out.Token.Expires = new(out.Token.Created.Add(life))
 	}
-	out.Clear, out.Change, err = r.sources.Tokens.AddToken(ctx, out.Token, t)
-	if life == 0 && PrincipalOf(ctx).Identity != "" {
-		out.Change.Notes = append(out.Change.Notes,
-			"this token never expires, even if "+t.By+" loses access; use --for to limit its lifetime")
+	if err := checkLifetime(ctx, out.Token.Expires); err != nil {
+		return api.NewToken{}, err
 	}
+	out.Clear, out.Change, err = r.sources.Tokens.AddToken(ctx, out.Token, t)
 	return out, err
 }
+
+// checkLifetime refuses to create a token that would outlive the caller's credential. expires is nil
+// for a permanent token.
+func checkLifetime(ctx context.Context, expires *time.Time) error {
+	limit := PrincipalOf(ctx).Expires
+	if limit.IsZero() || expires != nil && !expires.After(limit) {
+		return nil
+	}
+	left := max(time.Until(limit), 0).Truncate(time.Second)
+	if left > time.Minute {
+		left = left.Truncate(time.Minute)
+	}
+	return refuseOutliving(ctx, "create a token that outlives it; use --for "+duration.Short(left)+
+		" or less. To create a permanent token, "+usePermanentCredential)
+}
+
+// refuseOutliving refuses an action because the caller's credential expires.
+func refuseOutliving(ctx context.Context, action string) error {
+	v := visitOf(ctx)
+	v.refused = api.NotPermitted
+	return api.Errorf(api.NotPermitted, "the credential of %s expires at %s, so it cannot %s",
+		v.principal.Name, v.principal.Expires.Format(time.RFC3339), action)
+}
+
+const usePermanentCredential = "use an admin token that does not expire, " +
+	"or run the command as root on a node without signing in"
 
 // tokenProfiles returns the profiles of a new token in canonical form. They need not exist yet.
 func (r *routes) tokenProfiles(o api.TokenOrder) (names []string, err error) {

@@ -1,12 +1,14 @@
 package admin_test
 
 import (
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"io"
 	"net"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -148,4 +150,31 @@ func TestTLSOptions(t *testing.T) {
 	if _, err := admin.New(o); err == nil || !strings.Contains(err.Error(), "authentication") {
 		t.Errorf("beyond loopback with TLS alone: got %v, want an error about authentication", err)
 	}
+}
+
+func TestClientCertificateExpires(t *testing.T) {
+	ours := admin.NewAuthority(t, "ours")
+	seen := &callerRecorder{}
+	f := start(t, func(o *admin.Options) {
+		o.TLS, o.Sources.Tokens = ours.Server(t, t.TempDir(), "one"), seen
+		o.TLS.ClientRoles = map[string]api.Role{"alice": api.Admin}
+	})
+	want := time.Now().Add(time.Hour).Truncate(time.Second)
+	if _, _, err := https(t, ours, f, "/v1/tokens", "", ours.Client(t, "alice", want)); err != nil {
+		t.Fatal(err)
+	}
+	if got := seen.caller.Load(); got == nil || !got.Expires.Equal(want) {
+		t.Errorf("got %+v, want a caller that expires at %v", got, want)
+	}
+}
+
+// callerRecorder remembers who last listed the tokens.
+type callerRecorder struct {
+	admin.TokenSource
+	caller atomic.Pointer[admin.Principal]
+}
+
+func (r *callerRecorder) Tokens(ctx context.Context) ([]api.Token, error) {
+	r.caller.Store(new(admin.PrincipalOf(ctx)))
+	return nil, nil
 }

@@ -16,9 +16,9 @@ import (
 	"meridian/cmd/meridian/output"
 )
 
-// defaultServers are the admin socket and TCP address of a node on this machine. They
+// defaultServers are the admin sockets and TCP address of a node on this machine. They
 // are used if neither --server nor MERIDIAN_SERVERS is set.
-const defaultServers = "unix:///run/meridian/admin.sock,127.0.0.1:8053"
+const defaultServers = "unix:///run/meridian/admin.sock,unix://" + defaultDataDir + "/admin.sock,127.0.0.1:8053"
 
 // globalFlags holds the flags that all commands share: how to reach the admin API, and
 // how to format the output.
@@ -34,7 +34,7 @@ type globalFlags struct {
 
 func (a *globalFlags) addFlags(root *cobra.Command) {
 	f := root.PersistentFlags()
-	f.StringSliceVar(&a.servers, "server", nil, "admin API addresses to try in order, as host:port, https://host:port or unix:///path (default $MERIDIAN_SERVERS, or else "+defaultServers+")")
+	f.StringSliceVar(&a.servers, "server", nil, "admin API addresses to try in order, as host:port, https://host:port or unix:///path (default $MERIDIAN_SERVERS, or else "+strings.ReplaceAll(defaultServers, ",", ", ")+")")
 	a.timeout = 10 * time.Second
 	f.Var((*durationFlag)(&a.timeout), "timeout", "request timeout; also how long a change waits for nodes to apply it")
 	f.StringVar(&a.credentials.Token, "token", "", "bearer token for the admin API (default $MERIDIAN_TOKEN)")

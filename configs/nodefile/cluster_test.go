@@ -195,17 +195,19 @@ func TestWhoWaitsForAPlan(t *testing.T) {
 }
 
 func TestAdminBeyondLoopback(t *testing.T) {
+	const socket = "/var/lib/meridian/admin.sock"
 	const secure = "tls: {certificate: a.pem, key: a.key}"
 	for name, tt := range map[string]struct {
 		text string
 		want nodefile.Admin
 	}{
-		"loopback":           {"listen: \"127.0.0.1:1\"", nodefile.Admin{Listen: "127.0.0.1:1"}},
-		"loopback, careful":  {"listen: \"127.0.0.1:1\", auth: required", nodefile.Admin{Listen: "127.0.0.1:1", AuthRequired: true}},
-		"default, careful":   {"auth: required", nodefile.Admin{Listen: "127.0.0.1:8053", AuthRequired: true}},
-		"beyond":             {"listen: \":1\", auth: auto, " + secure, nodefile.Admin{Listen: ":1", AuthRequired: true, TLS: &nodefile.KeyPair{Certificate: "conf/a.pem", Key: "conf/a.key"}}},
-		"loopback with TLS":  {"listen: \"[::1]:1\", " + secure, nodefile.Admin{Listen: "[::1]:1", TLS: &nodefile.KeyPair{Certificate: "conf/a.pem", Key: "conf/a.key"}}},
-		"client certificate": {"listen: \":1\", clientCAs: ca.pem, clientRoles: {a b: viewer, c: admin}, " + secure, nodefile.Admin{Listen: ":1", AuthRequired: true, TLS: &nodefile.KeyPair{Certificate: "conf/a.pem", Key: "conf/a.key"}, ClientCAs: "conf/ca.pem", ClientRoles: map[string]string{"a b": "viewer", "c": "admin"}}},
+		"loopback":           {"listen: \"127.0.0.1:1\"", nodefile.Admin{Listen: "127.0.0.1:1", Socket: socket, AuthRequired: true}},
+		"loopback, open":     {"listen: \"127.0.0.1:1\", auth: auto", nodefile.Admin{Listen: "127.0.0.1:1"}},
+		"loopback, careful":  {"listen: \"127.0.0.1:1\", auth: required", nodefile.Admin{Listen: "127.0.0.1:1", Socket: socket, AuthRequired: true}},
+		"default, careful":   {"auth: required", nodefile.Admin{Listen: "127.0.0.1:8053", Socket: socket, AuthRequired: true}},
+		"beyond":             {"listen: \":1\", auth: auto, " + secure, nodefile.Admin{Listen: ":1", Socket: socket, AuthRequired: true, TLS: &nodefile.KeyPair{Certificate: "conf/a.pem", Key: "conf/a.key"}}},
+		"loopback with TLS":  {"listen: \"[::1]:1\", " + secure, nodefile.Admin{Listen: "[::1]:1", Socket: socket, AuthRequired: true, TLS: &nodefile.KeyPair{Certificate: "conf/a.pem", Key: "conf/a.key"}}},
+		"client certificate": {"listen: \":1\", clientCAs: ca.pem, clientRoles: {a b: viewer, c: admin}, " + secure, nodefile.Admin{Listen: ":1", Socket: socket, AuthRequired: true, TLS: &nodefile.KeyPair{Certificate: "conf/a.pem", Key: "conf/a.key"}, ClientCAs: "conf/ca.pem", ClientRoles: map[string]string{"a b": "viewer", "c": "admin"}}},
 	} {
 		if diff := cmp.Diff(tt.want, parsedNode(t, "service: s\nadmin: {"+tt.text+"}").Admin); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)

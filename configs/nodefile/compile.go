@@ -19,6 +19,9 @@ import (
 
 const defaultAdminListen = "127.0.0.1:8053"
 
+// maxSocketPath is the limit of admin.socket in bytes.
+const maxSocketPath = 100
+
 // Load reads and checks the node file at name. Environment variables are
 // looked up with env (os.LookupEnv). The error is Problems unless the file
 // cannot be read.
@@ -94,7 +97,7 @@ func (c *compiler) node() *Node {
 	n.Probe = c.probe()
 	n.Resolver.Servers = c.addresses(d.Resolver.Servers, 53, yamldoc.Top("resolver").Key("servers"))
 	n.History = c.history()
-	n.Admin = c.admin()
+	n.Admin = c.admin(n.DataDir)
 	n.AllowedAddresses = yamldoc.ParseEach(c.r, d.Gateway.Backends.Allow, yamldoc.Top("gateway").Key("backends").Key("allow"), netparse.Network)
 	n.Gateway = c.gateway(n.Roles.Gateway, n.AllowedAddresses)
 	n.Cluster = c.cluster()
@@ -187,11 +190,11 @@ func (c *compiler) addresses(texts []string, port uint16, p *yamldoc.Path) []net
 
 // admin compiles the admin section. A non-loopback address requires authentication, and
 // therefore TLS, so that credentials are never sent unencrypted.
-func (c *compiler) admin() Admin {
+func (c *compiler) admin(dataDir string) Admin {
 	d, p := c.doc.Admin, yamldoc.Top("admin")
 	out := Admin{
 		Listen: d.Listen, Socket: c.file(d.Socket), MetricsListen: d.MetricsListen,
-		ClientCAs: c.file(d.ClientCAs), ClientRoles: d.ClientRoles, AuthRequired: d.Auth == "required",
+		ClientCAs: c.file(d.ClientCAs), ClientRoles: d.ClientRoles, AuthRequired: d.Auth != "auto",
 	}
 	if d.TLS != nil {
 		out.TLS = &KeyPair{Certificate: c.file(d.TLS.Certificate), Key: c.file(d.TLS.Key)}
@@ -206,6 +209,9 @@ func (c *compiler) admin() Admin {
 		}
 	} else if d.Socket == "" {
 		out.Listen = defaultAdminListen
+	}
+	if path := filepath.Join(dataDir, "admin.sock"); out.AuthRequired && len(path) <= maxSocketPath {
+		out.Socket = cmp.Or(out.Socket, path) // the first token is created there
 	}
 	if d.MetricsListen != "" {
 		yamldoc.Parsed(c.r, d.MetricsListen, p.Key("metricsListen"), netparse.Listen)

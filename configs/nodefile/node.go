@@ -101,8 +101,7 @@ type Admin struct {
 	TLS         *KeyPair          // nil for plain HTTP
 	ClientCAs   string            // path of a PEM file; if empty, client certificates are not accepted
 	ClientRoles map[string]string // by common name: "viewer", "operator" or "admin"
-	// AuthRequired is true if clients must always authenticate, either because auth is
-	// required or because Listen is not a loopback address.
+	// AuthRequired is true unless auth is auto and Listen is a loopback address.
 	AuthRequired bool
 }
 

@@ -31,7 +31,7 @@ func TestNodeDefaults(t *testing.T) {
 			TCP:       dnsconfig.Limits{Connections: 1000, PerSource: 64, Queries: 10000, IdleTimeout: 10 * time.Second},
 			RateLimit: dnsconfig.RateLimit{Answers: 1000},
 		},
-		Admin:      nodefile.Admin{Listen: "127.0.0.1:8053"},
+		Admin:      nodefile.Admin{Listen: "127.0.0.1:8053", Socket: "/var/lib/meridian/admin.sock", AuthRequired: true},
 		Log:        nodefile.Log{Level: slog.LevelInfo, Format: "text"},
 		PlanSource: "file", Service: "/etc/meridian/service.yaml",
 		History: nodefile.History{Retention: 720 * time.Hour, MaxBytes: 180 << 20, AuditBytes: 128 << 20},
@@ -83,7 +83,7 @@ service: ../service.yaml
 		Resolver: nodefile.Resolver{Servers: []netip.AddrPort{
 			netip.MustParseAddrPort("192.0.2.1:53"), netip.MustParseAddrPort("[2001:db8::1]:53"), netip.MustParseAddrPort("192.0.2.2:5300"),
 		}},
-		Admin: nodefile.Admin{Listen: "[::1]:9000", Socket: "conf/run/admin.sock"},
+		Admin: nodefile.Admin{Listen: "[::1]:9000", Socket: "conf/run/admin.sock", AuthRequired: true},
 		Geo:   nodefile.Geo{Databases: []string{"/srv/a.mmdb", "conf/b.mmdb"}},
 		Log:   nodefile.Log{Level: slog.LevelDebug, Format: "json"}, PlanSource: "file", Service: "service.yaml",
 		History: nodefile.History{Retention: 720 * time.Hour, MaxBytes: 180 << 20, AuditBytes: 128 << 20},
@@ -195,3 +195,15 @@ func TestRemovedKeys(t *testing.T) {
 func noEnv(string) (string, bool) { return "", false }
 
 func cmpAddr() cmp.Option { return cmpopts.EquateComparable(netip.Addr{}, netip.Prefix{}) }
+
+// A node must start even if its data directory has too long a path for a socket.
+func TestNoDefaultSocketInLongPath(t *testing.T) {
+	text := "node: {name: a, location: b, dataDir: /" + strings.Repeat("d", 100) + "}\nservice: s.yaml\n"
+	n, err := nodefile.Parse("node.yaml", []byte(text), noEnv)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if n.Admin.Socket != "" || !n.Admin.AuthRequired {
+		t.Errorf("got %+v, want authentication and no socket", n.Admin)
+	}
+}

@@ -18,7 +18,7 @@ func TestDashboardStopsSteering(t *testing.T) {
 	hosttest.Need(t, "chromium")
 	c := harness.NewCluster(t, harness.ClusterOptions{})
 	for _, r := range c.Regions {
-		listen := fmt.Sprintf("admin: {listen: %q, ", r.AdminAddress())
+		listen := fmt.Sprintf("admin: {listen: %q, auth: auto, ", r.AdminAddress())
 		hosttest.Write(t, r.Dir, "node.yaml", strings.Replace(c.NodeFile(r), "admin: {", listen, 1))
 		r.Start(t)
 	}

@@ -51,7 +51,7 @@ func startServicesCluster(t *testing.T) *servicesCluster {
 		onlyPeer := regexp.MustCompile(`gateway: .*(peer: "[^"]*").*`)
 		nodeFile := onlyPeer.ReplaceAllString(c.NodeFile(r), "gateway: {$1, backends: {allow: [127.0.0.0/8]}}")
 		hosttest.Write(t, r.Dir, "node.yaml", strings.NewReplacer(
-			"admin: {", fmt.Sprintf("admin: {listen: %q, ", r.AdminAddress()),
+			"admin: {", fmt.Sprintf("admin: {listen: %q, auth: auto, ", r.AdminAddress()),
 			"dataDir:", "roles: [dns, probe, admin], dataDir:",
 		).Replace(nodeFile))
 		hosttest.Write(t, r.Dir, "service.yaml", c.document())

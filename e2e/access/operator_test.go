@@ -28,7 +28,7 @@ func startOperated(t *testing.T) *harness.Cluster {
 	for _, r := range c.Regions {
 		file := hosttest.Read(t, r.Path("node.yaml"))
 		hosttest.Write(t, r.Dir, "node.yaml", strings.Replace(file, "admin: {socket: admin.sock}",
-			fmt.Sprintf("admin: {listen: %q, socket: admin.sock}", r.AdminAddress()), 1))
+			fmt.Sprintf("admin: {listen: %q, auth: auto, socket: admin.sock}", r.AdminAddress()), 1))
 		r.Start(t)
 	}
 	for _, r := range c.Regions {

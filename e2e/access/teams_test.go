@@ -49,7 +49,7 @@ func startTeams(t *testing.T, sections ...string) (c *harness.Cluster, token str
 	})
 	for _, r := range c.Regions {
 		hosttest.Write(t, r.Dir, "node.yaml", strings.Replace(c.NodeFile(r), "admin: {",
-			fmt.Sprintf("admin: {listen: %q, ", r.AdminAddress()), 1))
+			fmt.Sprintf("admin: {listen: %q, auth: auto, ", r.AdminAddress()), 1))
 	}
 	c.Start(t)
 	token = c.Regions[0].NewToken(t, "team", "admin", "pay")

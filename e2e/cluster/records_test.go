@@ -57,7 +57,7 @@ func TestDiscardNode(t *testing.T) {
 	c := harness.NewCluster(t, harness.ClusterOptions{Regions: 2})
 	survivor, compromised := c.Regions[0], c.Regions[1]
 	hosttest.Write(t, survivor.Dir, "node.yaml",
-		strings.Replace(c.NodeFile(survivor), "admin: {", "admin: {listen: '"+survivor.AdminAddress()+"', ", 1))
+		strings.Replace(c.NodeFile(survivor), "admin: {", "admin: {auth: auto, listen: '"+survivor.AdminAddress()+"', ", 1))
 	c.Start(t)
 	token := strings.TrimSpace(compromised.Command(t, "token", "create", "intruder", "--role", "admin", "--query", "clear", "-o", "tsv"))
 	want := func(token string, want int) {

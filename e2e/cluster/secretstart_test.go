@@ -343,7 +343,7 @@ func TestLastAdmin(t *testing.T) {
 	n := harness.Serve(t, "", `
 node: {name: lone, location: West US, roles: [dns, admin], dataDir: state}
 dns: {listen: ["127.0.0.1:0"]}
-admin: {listen: "127.0.0.1:0", socket: admin.sock}
+admin: {listen: "127.0.0.1:0", auth: auto, socket: admin.sock}
 service: service.yaml
 `, harness.APIService("West US", "profiles: [{name: a, trafficRoutingMethod: Priority, endpoints: [{name: a, target: 192.0.2.1, alwaysServe: Enabled}]}]\n"))
 	at := ""

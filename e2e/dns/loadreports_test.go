@@ -49,7 +49,7 @@ func TestLoadReportsMoveAnswers(t *testing.T) {
 	c := harness.NewCluster(t, harness.ClusterOptions{Extra: profile("probed", "apply", "/probed") + profile("shop", "observe", "/probed") + profile("posted", "apply", "/")})
 	for _, r := range c.Regions {
 		hosttest.Write(t, r.Dir, "node.yaml", strings.Replace(c.NodeFile(r), "admin: {",
-			fmt.Sprintf("admin: {listen: %q, ", r.AdminAddress()), 1))
+			fmt.Sprintf("admin: {listen: %q, auth: auto, ", r.AdminAddress()), 1))
 	}
 	c.Start(t)
 	expect := func(name string, least, most int) {

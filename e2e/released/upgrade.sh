@@ -4,6 +4,9 @@
 # 0.7.0 has removed these keys from the node file.
 sed -i 's/limitFastProbes: true, //; s/, auditView: cluster//' japaneast-1.yaml
 
+# This node keeps the earlier default, so that only its stored data closes its admin API.
+[ ! -e closed.yaml ] || sed -i 's/^admin: {/&auth: auto, /' closed.yaml
+
 # These documents have no edition. They need the keys that the migration lists when it holds them.
 [ ! -e closed-service.yaml ] || echo 'generatedNames: all' >> closed-service.yaml
 gateway_profile='{name: solo, trafficRoutingMethod: Performance, monitorConfig: {path: /status-0123456789abcdef}}'

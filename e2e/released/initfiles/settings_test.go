@@ -208,7 +208,7 @@ profiles: [{name: www, trafficRoutingMethod: Priority, ttl: 30}]`,
 		{"node.yaml", "service:", "planSource: file # the default\nservice:", ""},
 		{"service.yaml", "ttl: 30", "ttl: 10", "service.yaml Plan.Profiles[www].TTL: 30 -> 10"},
 		{"service.yaml", "192.0.2.3", "192.0.2.4", "service.yaml Gateways[b].Addrs: [192.0.2.3] -> [192.0.2.4]"},
-		{"node.yaml", "service:", "admin: {auth: required}\nservice:", "node.yaml Admin.AuthRequired: unset -> true"},
+		{"node.yaml", "service:", "admin: {auth: auto}\nservice:", "node.yaml Admin.AuthRequired: true -> unset"},
 		{listing, "secrets.key: -rw-------\n", "", "secrets.key: -rw------- -> unset"},
 	} {
 		edited := maps.Clone(original)

@@ -237,3 +237,16 @@ func TestRemovingTheProvidersDoesNotOpenTheAPI(t *testing.T) {
 		t.Error("authentication is no longer required")
 	}
 }
+
+func TestPrincipalExpiresWithItsCredential(t *testing.T) {
+	f := newFixture(t)
+	for bearer, want := range map[string]time.Duration{
+		f.signIn(nil): f.plan.Access.SignIn.SessionLifetime,
+		f.token(object{"aud": "prod", "sub": "other"}): time.Hour,
+	} {
+		p, err := f.Authenticate(t.Context(), bearer)
+		if err != nil || (time.Until(p.Expires)-want).Abs() > time.Minute {
+			t.Errorf("%s: got the expiry %v and %v, want it in %v", p.Name, p.Expires, err, want)
+		}
+	}
+}

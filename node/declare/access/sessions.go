@@ -66,7 +66,7 @@ func (s *Service) authenticateSession(bearer string) (none admin.Principal, _ er
 	if p.Session = id; p.Role == "" {
 		return suspended, refuse("no access rule matches the session of %s any more; sign in again", v.Name)
 	}
-	p.Identity = credential{identity: v.identity}.encode()
+	p.Identity, p.Expires = credential{identity: v.identity}.encode(), v.expires(c).UTC()
 	return p, nil
 }
 

@@ -50,7 +50,7 @@ func (s *Service) workloadPrincipal(w *configs.Workload, t *jwt.Token) (admin.Pr
 	}
 	p := who.principal(&w.IdentityProvider, s.opts.Service())
 	who.Claims = t.Claims() // another plan's rules may use other claims
-	p.Identity = credential{who, w.KeysURL}.encode()
+	p.Identity, p.Expires = credential{who, w.KeysURL}.encode(), t.Expires().UTC()
 	for _, claim := range []string{"actor", "run_id", "user_login", "pipeline_id", "kubernetes.io.pod.name"} {
 		if value := single(who.Claims.Lookup(claim)); value != "" {
 			p.Run += fmt.Sprintf(" %s=%.100q", claim, value)

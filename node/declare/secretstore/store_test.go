@@ -194,3 +194,14 @@ func TestRollbackSecret(t *testing.T) {
 		}
 	}
 }
+
+func TestPrincipalExpiresWithItsToken(t *testing.T) {
+	st, want := open(t, nodetest.New(t), ""), time.Now().Add(time.Hour)
+	bearer, _, err := st.AddToken(t.Context(), api.Token{Name: "a", Role: string(api.Admin), Expires: &want}, by("alice"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if p, err := st.Authenticate(t.Context(), bearer); err != nil || !p.Expires.Equal(want) {
+		t.Errorf("got %+v, %v, want the expiry %v", p, err, want)
+	}
+}

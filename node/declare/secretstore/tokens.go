@@ -42,7 +42,7 @@ func (st *Store) Authenticate(_ context.Context, bearer string) (admin.Principal
 	role, profiles := t.Permissions()
 	return admin.Principal{
 		Name: string(t.Name), Role: api.Role(role), Names: strings.Join(t.Names, " "), Profiles: strings.Join(profiles, " "),
-		AllowedAddresses: strings.Join(t.AllowedAddresses(), " "),
+		AllowedAddresses: strings.Join(t.AllowedAddresses(), " "), Expires: t.Expires.UTC(),
 	}, nil
 }
 

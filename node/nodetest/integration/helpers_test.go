@@ -108,7 +108,7 @@ func (w *nodeDir) config(t *testing.T) *nodefile.Node {
 node: {name: a-1, location: West US 2, roles: [dns, probe, admin], dataDir: data}
 dns: {listen: ["127.0.0.1:0"]}
 resolver: {servers: ["127.0.0.1:9"]}
-admin: {listen: "127.0.0.1:0"}
+admin: {listen: "127.0.0.1:0", auth: auto}
 service: service.yaml
 `
 	c, err := nodefile.Parse(w.path("node.yaml"), []byte(text), func(string) (string, bool) { return "", false })

@@ -38,7 +38,7 @@ node: {name: a-1, location: West US 2, roles: [dns, gateway, probe, admin], data
 dns: {listen: ["127.0.0.1:0"]}
 gateway: {listen: [{address: "127.0.0.1:0"}]` + lines + `}
 resolver: {servers: ["127.0.0.1:9"]}
-admin: {listen: "127.0.0.1:0"}
+admin: {listen: "127.0.0.1:0", auth: auto}
 service: service.yaml
 `
 	w.write(t, "secrets.key", strings.Repeat("1e", 32)+"\n")
