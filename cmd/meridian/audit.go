@@ -141,11 +141,12 @@ func newClusterAudit(a *globalFlags, local *cobra.Command) *cobra.Command {
 			return err
 		}
 		defer writeAuditNotes(cmd.ErrOrStderr(), &page)
-		return a.show(cmd.OutOrStdout(), page, func(w io.Writer) {
+		err = a.show(cmd.OutOrStdout(), page, func(w io.Writer) {
 			if writeClusterAudit(w, &page); a.format != "tsv" {
 				writeAuditChains(w, &page)
 			}
 		})
+		return cmp.Or(err, checkVerified(&page))
 	})
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		switch {
@@ -157,6 +158,16 @@ func newClusterAudit(a *globalFlags, local *cobra.Command) *cobra.Command {
 		return merged(cmd, args)
 	}
 	return cmd
+}
+
+// checkVerified returns an error if the log of any node has failed verification.
+func checkVerified(page *api.ClusterAudit) error {
+	for _, n := range page.Nodes {
+		if slices.ContainsFunc(n.Chains, func(c api.AuditChain) bool { return c.Fault != nil }) {
+			return fmt.Errorf("the audit log of node %s failed verification", output.Sanitize(n.Name))
+		}
+	}
+	return nil
 }
 
 func writeClusterAudit(w io.Writer, page *api.ClusterAudit) {

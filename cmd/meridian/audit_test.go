@@ -111,3 +111,17 @@ func TestClusterAudit(t *testing.T) {
 		}
 	}
 }
+
+func TestClusterAuditFailsIfNotVerified(t *testing.T) {
+	chains := []api.AuditChain{{Verified: true}, {Fault: &api.AuditChainFault{Seq: 2, What: "edited"}}}
+	server := fakeNode(t, map[string]any{"GET /v1/cluster/audit": api.ClusterAudit{
+		Entries: []api.ClusterAuditEntry{{AuditEntry: api.AuditEntry{Reason: "merged entry"}}},
+		Nodes:   []api.AuditNode{{Name: "a-1", Chains: chains[:1]}, {Name: "b-1", Chains: chains}},
+	}})
+	for _, args := range []string{"", "--all -o json", "--all -o tsv"} {
+		code, out, errs := lineOf(strings.Fields("audit " + args + " --server " + server)...)
+		if code != 1 || !strings.Contains(out, "merged entry") || !strings.Contains(errs, "b-1 failed verification") {
+			t.Errorf("audit %s: got %d %q %q, want 1, the entries and the node", args, code, out, errs)
+		}
+	}
+}

@@ -17,7 +17,7 @@ import (
 func awaitAudit(t *testing.T, r *harness.Region, patterns ...string) {
 	t.Helper()
 	hosttest.Eventually(t, 3*harness.StartTime, "the audit view of "+r.Name, func() (bool, string) {
-		out := r.Command(t, "audit", "--all")
+		out, _ := harness.CLI(t, r.Server(), "audit", "--all") // it exits 1 while a copy has a gap
 		for _, pattern := range patterns {
 			if len(regexp.MustCompile(pattern).FindAllString(out, -1)) != 1 {
 				return false, "want one " + pattern + " in\n" + out
