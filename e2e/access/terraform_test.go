@@ -147,6 +147,7 @@ func terraformOverrides(t *testing.T, home string) {
 		w.fails(tofuApply, "would end an override")
 		w.edit(renamed, old)
 	}
+	w.fails("plan -destroy", "would end an override", "endpoint shop/standby")
 	harness.AwaitDisabled(t, harness.StartTime, "uksouth", true, c.Regions...)
 	if p, err := r.API.Profile(t.Context(), "shop"); err != nil || p.Endpoints[2].Status != "Disabled" {
 		t.Errorf("got %+v, %v, want the endpoint standby to stay disabled", p, err)

@@ -8,7 +8,9 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
+	"github.com/hashicorp/terraform-plugin-go/tftypes"
 
 	"meridian/admin/api"
 )
@@ -80,6 +82,29 @@ func TestBypassMustNotEndOverrides(t *testing.T) {
 		}
 		if err := m.configure(&cluster{}); (err == nil) != discard {
 			t.Errorf("discard_overrides = %t: got %v", discard, err)
+		}
+	}
+}
+
+// Terraform creates a replacement under another name independently of the deletion, so only the plan can stop it.
+func TestPlanRefusesToRemoveDisabledResource(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprint(w, `{"locations":[{"id":"off","settings":[{"property":"disableGateway","layers":[{"value":"true"}]}]}]}`)
+	}))
+	defer server.Close()
+	r := planResource{kind{name: locationKind}, &cluster{}}
+	m := providerModel{Servers: []string{server.URL}, Token: types.StringValue("test")}
+	if err := m.configure(r.cluster); err != nil {
+		t.Fatal(err)
+	}
+	shape := tftypes.Object{AttributeTypes: map[string]tftypes.Type{"id": tftypes.String}}
+	for id, refused := range map[string]bool{"off": true, "on": false} {
+		var req resource.ModifyPlanRequest
+		var resp resource.ModifyPlanResponse
+		req.State.Raw = tftypes.NewValue(shape, map[string]tftypes.Value{"id": tftypes.NewValue(tftypes.String, id)})
+		req.Plan.Raw = tftypes.NewValue(shape, nil)
+		if r.ModifyPlan(t.Context(), req, &resp); resp.Diagnostics.HasError() != refused {
+			t.Errorf("%s: got %v, want a refusal = %t", id, resp.Diagnostics, refused)
 		}
 	}
 }

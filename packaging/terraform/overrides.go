@@ -19,10 +19,10 @@ type override struct {
 	endpoint    *api.Endpoint // set if it applies to an endpoint
 }
 
-func endedByRenaming(override) bool { return true }
+func anyOverride(override) bool { return true }
 
 // endedByDeletion selects the overrides that the primary resets with their object. The others
-// still apply if the object is created again. Terraform does not say whether it will be.
+// still apply if Terraform replaces the object under the same name.
 // The selected overrides are those of "meridian location disable LOCATION --profile PROFILE".
 func endedByDeletion(o override) bool { return o.perProfile }
 

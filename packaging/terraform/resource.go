@@ -111,16 +111,21 @@ func (r *planResource) Delete(ctx context.Context, req resource.DeleteRequest, r
 	}
 }
 
-// ModifyPlan replaces a resource if its new name refers to another entry, and warns about the
-// names in a record set.
+// ModifyPlan replaces a resource if its new name refers to another entry, refuses to rename or
+// remove one that has overrides, and warns about the names in a record set.
 func (r *planResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	if r.kind.name == recordSetKind && !req.Plan.Raw.IsNull() {
 		r.cluster.warnRelativeNames(ctx, req.Config.Raw, &resp.Diagnostics)
 	}
-	if req.State.Raw.IsNull() || req.Plan.Raw.IsNull() || req.Plan.Raw.Equal(req.State.Raw) {
+	if req.State.Raw.IsNull() || req.Plan.Raw.Equal(req.State.Raw) {
 		return
 	}
 	id := attributeText(req.State.Raw, "id")
+	if req.Plan.Raw.IsNull() {
+		// The same run may create a replacement under another name, so refusing in Delete would be too late.
+		failed(&resp.Diagnostics, r.cannot("delete", id), r.cluster.protectOverrides(ctx, r.kind.name, id, anyOverride))
+		return
+	}
 	same, err := r.namesEntry(ctx, req.Config.Raw, id)
 	switch {
 	case failed(&resp.Diagnostics, r.cannot("read", id), err):
@@ -132,7 +137,7 @@ func (r *planResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRe
 				resp.RequiresReplace.Append(path.Root(name))
 			}
 		}
-		failed(&resp.Diagnostics, r.cannot("rename", id), r.cluster.protectOverrides(ctx, r.kind.name, id, endedByRenaming))
+		failed(&resp.Diagnostics, r.cannot("rename", id), r.cluster.protectOverrides(ctx, r.kind.name, id, anyOverride))
 	}
 }
 
