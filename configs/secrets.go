@@ -202,7 +202,11 @@ func (c *secretCompiler) updates() {
 			}
 			key.Secret = value
 		}
-		key.Names = yamldoc.ParseEach(c.r, d.Names, p.Key("names"), dnswire.ParsePattern)
+		names := d.Names
+		if len(names) == 0 {
+			names = []string{"_acme-challenge.*"}
+		}
+		key.Names = yamldoc.ParseEach(c.r, names, p.Key("names"), dnswire.ParsePattern)
 		c.out.UpdateKeys = append(c.out.UpdateKeys, key)
 	}
 }

@@ -52,6 +52,6 @@ type UpdateDocument struct {
 	// DNS node needs node.secretsKeyFile to read it.
 	Secret string `json:"secret" rule:"required,length=64"`
 	// DNS names whose TXT records the key may set. Each entry includes its subdomains. An
-	// asterisk matches any labels, as in _acme-challenge.*. Default: all names.
+	// asterisk matches any labels, so "*" allows all names. Default: _acme-challenge.*.
 	Names []string `json:"names,omitempty" rule:"items=64"`
 }

@@ -151,6 +151,7 @@ type AdminSection struct {
 	// requires tls. Default: 127.0.0.1:8053, unless socket is set.
 	Listen string `json:"listen,omitempty" rule:"env"`
 	// Path of a Unix socket on which the admin API listens, relative to the node file.
+	// Default: admin.sock in node.dataDir, if authentication is required.
 	Socket string `json:"socket,omitempty" rule:"env,length=100"`
 	// TLS certificate for the listen address. Default: plain HTTP.
 	TLS *AdminTLSSection `json:"tls,omitempty"`
@@ -159,9 +160,9 @@ type AdminSection struct {
 	ClientCAs string `json:"clientCAs,omitempty" rule:"env,length=4096"`
 	// Maps the common name of a client certificate to its role. Requires clientCAs.
 	ClientRoles map[string]string `json:"clientRoles,omitempty" rule:"items=1000,enum=viewer|operator|admin"`
-	// When clients of a loopback address must present a token or certificate. With auto,
-	// they must as soon as any token exists. With required, they always must. Other
-	// addresses always require authentication. Default: auto.
+	// Whether a loopback address requires credentials. With auto, every local user is an
+	// administrator until you set up tokens, single sign-on or client certificates.
+	// Default: required.
 	Auth string `json:"auth,omitempty" rule:"enum=auto|required"`
 	// Disk space for the copies of all nodes' audit logs, in MiB. Default: 128.
 	AuditCopiesMiB int `json:"auditCopiesMiB,omitempty" rule:"min=16,max=16384"`
@@ -468,7 +469,7 @@ type IdentitySection struct {
 	// Path of a PEM file with the CAs to trust for tokenUrl or endpoint. Default: those of
 	// the system.
 	CAFile string `json:"caFile,omitempty" rule:"env,length=1024"`
-	// Resources for which policies may obtain tokens. Default: all.
+	// Resources for which policies may obtain tokens. At least one is required.
 	Resources []string `json:"resources,omitempty" rule:"items=256,length=2048"`
 }
 

@@ -55,6 +55,9 @@ func (c *compiler) identities(docs []IdentitySection, p *yamldoc.Path) (out iden
 		case !netparse.ValidWebURL(address):
 			c.r.Fail(at.Key(key), "%s must be an http or https URL without credentials or a fragment",
 				netparse.QuoteURL(address))
+		case len(d.Resources) == 0:
+			c.r.Fail(at, "resources must list the resources for which policies may obtain tokens, "+
+				"as in resources: [https://cognitiveservices.azure.com]")
 		default:
 			s.URL = yamldoc.Parsed(c.r, address, at.Key(key), netparse.ServiceURI)
 			out = append(out, s)
@@ -68,8 +71,6 @@ func (d *IdentitySection) conflict(first bool) string {
 	switch {
 	case (d.TokenURL == "") == (d.Endpoint == ""):
 		return "must have exactly one of tokenUrl and endpoint"
-	case d.Resources != nil && len(d.Resources) == 0:
-		return "resources must not be empty; omit it to allow all resources"
 	case d.ClientID == "" && (d.TokenURL != "" || !first):
 		return "clientId is required, unless this is the first identity and it has an endpoint"
 	case d.Endpoint != "" && cmp.Or(d.ClientSecretFile, d.FederatedTokenFile, d.ResourceParameter) != "":

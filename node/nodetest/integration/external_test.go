@@ -93,7 +93,8 @@ apis:
 		}
 	}
 
-	s = start(allowLoopback + `, identities: [{clientId: me, tokenUrl: "SERVER/token", clientSecretFile: client-secret}],
+	s = start(allowLoopback + `, identities: [{clientId: me, tokenUrl: "SERVER/token", clientSecretFile: client-secret,
+    resources: ["api://a", "api://denied"]}],
   loggers: [{name: file, file: events.jsonl}, {name: hook, url: "SERVER/events", keyFile: hook.key}, {name: gone, url: "SERVER/gone?key=right-secret"}]`)
 	s.Serve.APIs.Pipeline().Explain(t.Context(), httptest.NewRequest("GET", "/a", nil), pipeline.Arrival{})
 	if got := checkWarnings(t, s.nodeDir, s.Node.Base.Config); len(got) > 0 || problems(s) != "[]" || requests.Load() != 0 {

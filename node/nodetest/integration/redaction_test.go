@@ -239,7 +239,8 @@ func TestSecretsAreNeverShown(t *testing.T) {
 	w.write(t, "redis.secret", marker+"redis")
 	w.write(t, "client.secret", marker+"client")
 	lines := allowLoopback + replace.Replace(`, accessLog: {file: access.log}, cache: {redis: {address: "RAW", passwordFile: redis.secret}},
-  identities: [{clientId: a, tokenUrl: "http://ECHO/token", clientSecretFile: client.secret}]`)
+  identities: [{clientId: a, tokenUrl: "http://ECHO/token", clientSecretFile: client.secret,
+    resources: ["https://partner.test"]}]`)
 	s := startGatewayNode(t, w, lines, func(o *node.Options) {
 		o.Config.PlanSource, o.Test.Notices = "api", notify.Timing{Startup: time.Millisecond, Batch: time.Millisecond}
 	})
