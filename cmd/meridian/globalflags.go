@@ -34,7 +34,9 @@ type globalFlags struct {
 
 func (a *globalFlags) addFlags(root *cobra.Command) {
 	f := root.PersistentFlags()
-	f.StringSliceVar(&a.servers, "server", nil, "admin API addresses to try in order, as host:port, https://host:port or unix:///path (default $MERIDIAN_SERVERS, or else "+strings.ReplaceAll(defaultServers, ",", ", ")+")")
+	f.StringSliceVar(&a.servers, "server", nil,
+		"admin API addresses to try in order, as host:port, https://host:port or unix:///path "+
+			"(default $MERIDIAN_SERVERS, or else "+strings.ReplaceAll(defaultServers, ",", ", ")+")")
 	a.timeout = 10 * time.Second
 	f.Var((*durationFlag)(&a.timeout), "timeout", "request timeout; also how long a change waits for nodes to apply it")
 	f.StringVar(&a.credentials.Token, "token", "", "bearer token for the admin API (default $MERIDIAN_TOKEN)")

@@ -281,7 +281,8 @@ func startDashboardCluster(t *testing.T) *harness.Cluster {
 		for _, name := range []string{"node.yaml", "service.yaml"} {
 			hosttest.Write(t, r.Dir, name, strings.NewReplacer(
 				"name: "+third.Display, "name: "+hostilePlace+", latitude: 54, longitude: 12", "location: "+third.Display, "location: "+hostilePlace,
-				"admin: {socket: admin.sock}", fmt.Sprintf("admin: {listen: %q, auth: auto, socket: admin.sock}", r.AdminAddress()),
+				"admin: {socket: admin.sock}",
+				fmt.Sprintf("admin: {listen: %q, auth: auto, socket: admin.sock}", r.AdminAddress()),
 			).Replace(hosttest.Read(t, r.Path(name))))
 		}
 	}
