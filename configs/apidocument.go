@@ -200,7 +200,8 @@ type CORSDocument struct {
 
 // APICacheDocument caches the responses of an API according to their headers (RFC 9111).
 type APICacheDocument struct {
-	// Lifetime of responses that do not specify one. Default: 0s.
+	// Lifetime of responses that do not specify one. Requests share them only if their headers match,
+	// except for the routine ones of browsers, proxies and tracing. Default: 0s.
 	DefaultTTL *yamldoc.Duration `json:"defaultTtl,omitempty"`
 	// Maximum lifetime of a response. Default: 24h, or defaultTtl if that is longer.
 	MaxTTL *yamldoc.Duration `json:"maxTtl,omitempty"`

@@ -112,7 +112,7 @@ func TestRoundTrip(t *testing.T) {
 		{"A: b", 0, "GET /|CC: no-cache", fresh, miss, "hit 200 new"},
 		{"A: b", 25, "GET /|CC: max-stale=9", fresh, "stale 200 old", ""},
 		{"A: b", 25, "GET /|CC: only-if-cached", fresh, "miss 504", ""},
-		{"A: b", 25, "GET /|Authorization: a", fresh, miss, "error"},
+		{"CC: max-age=20", 25, "GET /|Authorization: a", fresh, miss, "error"},
 		{"A: b", 0, "GET /|Upgrade: websocket", "101", "bypass 101", hit},
 		{"A: b", 0, "HEAD /", fresh, "hit 200", hit},
 		{"A: b", 0, "GET /|Range: bytes=1-", fresh, "hit 206 ld", hit},
@@ -277,4 +277,14 @@ func FuzzDecodeEntry(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestDefaultTTLSeparatesUnknownHeaders(t *testing.T) {
+	c := newCache(t, Options{})
+	expect(t, c, "GET /|X-Scope-Orgid: acme", "200 acme", "miss 200 acme")
+	expect(t, c, "GET /|X-Scope-Orgid: globex", "200 globex|CC: public", "miss 200 globex")
+	expect(t, c, "GET /", "200 nobody", "miss 200 nobody")
+	expect(t, c, "GET /|X-Scope-Orgid: acme|User-Agent: a|X-Forwarded-For: 192.0.2.1|Traceparent: 1", "", "hit 200 acme")
+	expect(t, c, "GET /stated|X-Scope-Orgid: acme", "200 all|CC: max-age=60", "miss 200 all")
+	expect(t, c, "GET /stated|X-Scope-Orgid: globex", "", "hit 200 all")
 }

@@ -22,6 +22,8 @@ type entry struct {
 	tag      string        // see Transaction.Save
 	header   http.Header
 	body     []byte
+
+	statesNoLifetime bool // set by setFreshness; it is not encoded
 }
 
 // newEntry returns an entry without a body for a response.

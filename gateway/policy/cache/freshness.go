@@ -113,8 +113,10 @@ func (e *entry) setFreshness(rules Rules, sent, received time.Time) {
 		if expires, ok := headerDate(e.header, "Expires"); ok {
 			e.lifetime = max(0, expires.Sub(date))
 		}
-	case rules.DefaultTTL > 0:
-		e.lifetime = age + rules.DefaultTTL
+	default:
+		if e.statesNoLifetime = true; rules.DefaultTTL > 0 {
+			e.lifetime = age + rules.DefaultTTL
+		}
 	}
 	e.lifetime = min(e.lifetime, age+rules.MaxTTL)
 }

@@ -118,7 +118,10 @@ func (t *Transaction) responseKey(i index) string {
 	for _, name := range i.vary {
 		lines := t.req.Header[name]
 		value := strings.Join(lines, ", ")
-		if name == "Accept-Encoding" || name == "Accept-Language" {
+		switch name {
+		case unknownHeaders:
+			value = digestOfUnknown(t.req.Header)
+		case "Accept-Encoding", "Accept-Language":
 			value = strings.ToLower(strings.Join(listMembers(lines), ","))
 		}
 		parts = append(parts, name, strconv.FormatBool(lines != nil), value)
@@ -176,11 +179,15 @@ func (t *Transaction) record(ctx context.Context, e *entry, resp *http.Response,
 	case e.ttl(t.now()) <= 0:
 		t.fetch.wake(stopWaiting)
 	}
+	vary := varyNames(e.header)
+	if e.statesNoLifetime { // its backend may not expect a cache, and then omits Vary too
+		vary = append(vary, unknownHeaders)
+	}
 	slow := time.AfterFunc(maxBodyWait, func() { t.fetch.wake(stopWaiting) })
 	t.recorder = &recorder{ReadCloser: resp.Body, resp: resp, length: resp.ContentLength, budget: t.cache.opts.Memory, data: head}
 	t.recorder.done = func(data []byte) {
 		slow.Stop()
-		if data != nil && t.put(ctx, varyNames(e.header), data, keep) {
+		if data != nil && t.put(ctx, vary, data, keep) {
 			t.fetch.end(waitAgain)
 		} else {
 			t.fetch.end(fetchAlone)
