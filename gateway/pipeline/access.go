@@ -3,6 +3,7 @@ package pipeline
 import (
 	"cmp"
 	"context"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -219,6 +220,9 @@ func (x *exchange) runChecked() (resp *http.Response, err error) {
 				x.rec.KeyName = "primary"
 			}
 		}
+		if x.program().Plain() { // otherwise policies may read the key, and host.forward removes it
+			x.in = x.withoutKeys(x.in, policy.KeySet{})
+		}
 		resp, err = x.run()
 	} else {
 		x.rec.Subscription, x.rec.KeyError = d.subscription, d.why
@@ -232,6 +236,41 @@ func (x *exchange) runChecked() (resp *http.Response, err error) {
 		x.p.metrics.consumers.of(x.rec.Subscription, x.rec.Product).note(resp, err)
 	}
 	return resp, err
+}
+
+// withoutKeys returns r without the subscription keys in the API's key header and query parameter, except
+// where a policy has set them. It does not change r, because another gateway needs the key after a relay.
+func (x *exchange) withoutKeys(r *http.Request, set policy.KeySet) *http.Request {
+	if x.api == nil || x.api.keys == nil {
+		return r
+	}
+	out := *r
+	if name := x.api.keys.header; !set.Header && slices.ContainsFunc(r.Header[name], x.isKey) {
+		out.Header = maps.Clone(r.Header)
+		delete(out.Header, name)
+	}
+	hasKey := func(query string) bool {
+		for key := range subscription.InQuery(query, x.api.about.KeyNames.Query) {
+			if x.isKey(key) {
+				return true
+			}
+		}
+		return false
+	}
+	if !set.Query && hasKey(r.URL.RawQuery) {
+		out.URL = new(*r.URL)
+		out.URL.RawQuery = strings.Join(slices.DeleteFunc(strings.Split(r.URL.RawQuery, "&"), hasKey), "&")
+	}
+	return &out
+}
+
+// isKey reports whether a value is the key of any subscription.
+func (x *exchange) isKey(value string) bool {
+	if value == x.consumer.key {
+		return value != ""
+	}
+	s, _ := x.p.o.Subscriptions().Find(value)
+	return s != nil
 }
 
 // onKeyError returns the policies that handle a failed key check.

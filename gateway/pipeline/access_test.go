@@ -170,3 +170,40 @@ func TestIncompleteSubscriptions(t *testing.T) {
 		}
 	}
 }
+
+func TestBackendGetsNoKey(t *testing.T) {
+	const key = `<value>@(context.Subscription.Key)</value>`
+	for inbound, want := range map[string]string{
+		"": "b=%2f&&a ,",
+		`<set-header name="Seen"><value>@(context.Request.Headers["` + keyHeader + `"][0])</value></set-header>`: "b=%2f&&a ,all+key1",
+		`<set-header name="` + keyHeader + `">` + key + `</set-header>`:                                          "b=%2f&&a all+key1,",
+		`<set-query-parameter name="subscription-key">` + key + `</set-query-parameter>`:                         "b=%2f&subscription-key=all%2Bkey1&a ,",
+		`<rewrite-uri template="/?subscription-key=own" copy-unmatched-params="false"/>`:                         "subscription-key=own ,",
+		`<http-cache/>`: "b=%2f&&a ,",
+	} {
+		s := keyedStage(t)
+		s.backend("echo", func(w http.ResponseWriter, r *http.Request) {
+			fmt.Fprintf(w, "%s %s,%s", r.URL.RawQuery, r.Header.Get(keyHeader), r.Header.Get("Seen"))
+		}, nil)
+		s.config.APIs = []API{{Name: "a", Backend: "echo", Access: Access{SubscriptionRequired: true}}}
+		if inbound != "" {
+			s.config.APIs[0].Program = program(t, "<inbound>"+inbound+"</inbound>")
+		}
+		s.apply()
+		const query = "b=%2f&Subscription-Key=one%2Bkey2&&a"
+		r := httptest.NewRequest(http.MethodGet, "/?"+query, http.NoBody)
+		r.Header.Set(keyHeader, "all+key1")
+		resp, err := s.RoundTrip(r)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got, _ := io.ReadAll(resp.Body)
+		resp.Body.Close()
+		if string(got) != want {
+			t.Errorf("%s: got %q, want %q", inbound, got, want)
+		}
+		if r.URL.RawQuery != query || r.Header.Get(keyHeader) == "" {
+			t.Errorf("%s: the client's request lost the key that a relay needs", inbound)
+		}
+	}
+}

@@ -51,7 +51,7 @@ func (h *host) Detach(y *policy.Exchange, f policy.Forward) cache.Send {
 	holder.Steering = record.Steering{Apply: h.x.rec.Steering.Apply, Client: h.x.rec.Steering.Client}
 	detached := &host{x: h.x}
 	detached.x.in, detached.x.rec = request, holder
-	z := &policy.Exchange{Target: y.Target, BackendCertificate: y.BackendCertificate}
+	z := &policy.Exchange{Target: y.Target, BackendCertificate: y.BackendCertificate, KeySet: y.KeySet}
 	z.Request = &expr.Request{HTTP: request, Original: new(*y.Request.Original)}
 	return func(ctx context.Context, header http.Header) (*http.Response, error) {
 		request.Header = header.Clone()

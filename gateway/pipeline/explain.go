@@ -120,7 +120,7 @@ func (e *explaining) explain() Explanation {
 	}
 	out := e.outgoing()
 	out.Host = ""
-	return e.answer(e.send(e.api.target, out))
+	return e.answer(e.send(e.api.target, e.withoutKeys(out, policy.KeySet{})))
 }
 
 // names fills in the API and operation.
@@ -233,7 +233,7 @@ func (e *explaining) watched() *policy.Exchange {
 func (e *explaining) Forward(_ context.Context, y *policy.Exchange, _ policy.Forward) error {
 	target, err := e.targetOf(y)
 	if err == nil {
-		err = e.send(target, y.Request.HTTP)
+		err = e.send(target, e.withoutKeys(y.Request.HTTP, y.KeySet))
 		f := &e.out.Forwards[len(e.out.Forwards)-1]
 		for _, text := range []*string{&f.Host, &f.Path, &f.Query, &f.Target, &f.URL} {
 			*text = y.Veil(*text)

@@ -161,7 +161,7 @@ func (h *host) forward(ctx context.Context, y *policy.Exchange, f policy.Forward
 	if err != nil {
 		return nil, err
 	}
-	r := y.Request.HTTP
+	r := h.x.withoutKeys(y.Request.HTTP, y.KeySet)
 	if r.Context() != ctx {
 		r = r.WithContext(ctx)
 	}

@@ -3,6 +3,7 @@ package pipeline
 import (
 	"io"
 	"net/http"
+	"strings"
 	"testing"
 )
 
@@ -22,6 +23,24 @@ func TestRewriteKeepsEscapedSlashes(t *testing.T) {
 		s.apply()
 		if got := s.ask("GET", "/a"+c.path, "").body; got != "/base"+c.want {
 			t.Errorf("%s rewritten as %s: got %s, want /base%s", c.path, c.rewrite, got, c.want)
+		}
+	}
+}
+
+func TestPoliciesKeepTheRestOfTheQuery(t *testing.T) {
+	const query = "c=red&a=1&c=blue&C=&flag&e=%2f+x"
+	for inbound, want := range map[string]string{
+		`<rewrite-uri template="/v2" />`:     query,
+		`<rewrite-uri template="/v2?c=x" />`: "c=x&a=1&flag&e=%2f+x",
+		`<set-query-parameter name="a"><value>2</value><value>3</value></set-query-parameter>`:                      strings.Replace(query, "a=1", "a=2&a=3", 1),
+		`<set-backend-service base-url="https://other.test?code=secret" /><set-backend-service backend-id="one" />`: query,
+	} {
+		s := newStage(t)
+		s.backend("one", func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, r.URL.RawQuery) }, nil)
+		s.config.APIs = []API{{Name: "a", Backend: "one", Program: program(t, "<inbound>"+inbound+"</inbound>")}}
+		s.apply()
+		if got := s.ask("GET", "/?"+query, "").body; got != want {
+			t.Errorf("%s: got %s, want %s", inbound, got, want)
 		}
 	}
 }

@@ -106,6 +106,9 @@ func (o *header) run(_ context.Context, r *run) error {
 	if hopField(name) || name == "Server" && action == "delete" {
 		return r.did(name + " cannot be changed")
 	}
+	if host != nil && action != "delete" && strings.EqualFold(name, r.x.API.KeyNames.Header) {
+		r.x.KeySet.Header = true
+	}
 	_, exists := h[name]
 	switch {
 	case name == "Host" && host != nil:

@@ -120,6 +120,7 @@ type Exchange struct {
 	Failure *Failure
 
 	BackendCertificate *mtls.Certificate // set by authentication-certificate; if nil, the backend's own applies
+	KeySet             KeySet
 
 	veil func(string) string // hides secrets during a run; nil: no trace
 

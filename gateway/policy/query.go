@@ -27,20 +27,28 @@ func queryKind() kind {
 	}
 }
 
-// setParameter changes a parameter of the query as exists-action demands.
+// setParameter changes a parameter of the query as exists-action demands. An overridden parameter
+// keeps its position.
 func (r *run) setParameter(name, action string, values []*term) error {
 	q := parseQuery(r.x.Request.HTTP.URL.RawQuery)
+	if action != "delete" && strings.EqualFold(name, r.x.API.KeyNames.Query) {
+		r.x.KeySet.Query = true
+	}
+	at := len(q)
 	switch {
 	case action == "skip" && q.has(name):
 		return r.did("query parameter " + name + " is already set")
 	case action != "delete" && len(values) == 0:
 		return r.did("query parameter " + name + " has no value")
 	case action == "delete" || action == "override":
-		q = slices.DeleteFunc(q, func(p pair) bool { return strings.EqualFold(p.name, name) })
+		isNamed := func(p pair) bool { return strings.EqualFold(p.name, name) }
+		if first := slices.IndexFunc(q, isNamed); first >= 0 {
+			q, at = slices.DeleteFunc(q, isNamed), first
+		}
 	}
 	if action != "delete" {
-		for _, v := range values {
-			q = append(q, pair{name: name, raw: url.QueryEscape(name) + "=" + url.QueryEscape(v.text(r))})
+		for i, v := range values {
+			q = slices.Insert(q, at+i, pair{name: name, raw: url.QueryEscape(name) + "=" + url.QueryEscape(v.text(r))})
 		}
 	}
 	now := *r.x.Request.HTTP.URL
@@ -82,4 +90,21 @@ func (q query) String() string {
 		parts[i] = p.raw
 	}
 	return strings.Join(parts, "&")
+}
+
+// setBaseQuery puts the query of a base URL before that of the request. It removes the query of the
+// previous base URL, which may hold credentials for another server.
+func (r *run) setBaseQuery(raw string) {
+	if raw == "" && r.baseQuery == "" {
+		return
+	}
+	now := *r.x.Request.HTTP.URL
+	q := parseQuery(now.RawQuery)
+	for _, p := range parseQuery(r.baseQuery) {
+		if i := slices.Index(q, p); i >= 0 {
+			q = slices.Delete(q, i, i+1)
+		}
+	}
+	now.RawQuery = append(parseQuery(raw), q...).String()
+	r.x.Request.HTTP.URL, r.baseQuery = &now, raw
 }

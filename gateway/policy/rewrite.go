@@ -51,6 +51,7 @@ func compileRewrite(c *compiler, e *element, t terms) runner {
 			return &valueError{fmt.Sprintf("template evaluates to %q, which is not a valid path", text)}
 		}
 		q := parseQuery(u.RawQuery)
+		r.x.KeySet.Query = r.x.KeySet.Query || q.has(r.x.API.KeyNames.Query)
 		if copied.isTrue(r, true) {
 			q = r.unmatched(q)
 		}
@@ -112,13 +113,13 @@ func expand(template string, value func(name string, query bool) (string, bool))
 	}
 }
 
-// unmatched adds those parameters of the request's query that are not in the
-// operation's template.
+// unmatched adds those parameters of the request's query that are neither in q nor
+// in the operation's template.
 func (r *run) unmatched(q query) query {
 	_, template, _ := strings.Cut(r.x.Operation.URLTemplate, "?")
-	named := parseQuery(template)
+	named := append(parseQuery(template), q...)
 	for _, p := range parseQuery(r.x.Request.HTTP.URL.RawQuery) {
-		if !named.has(p.name) && !q.has(p.name) {
+		if !named.has(p.name) {
 			q = append(q, p)
 		}
 	}

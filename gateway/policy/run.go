@@ -49,6 +49,8 @@ type run struct {
 	charged       *charges                // nil until a quota or a concurrency limit runs
 	tokens        *tokenUsage             // nil until a token limit or a token metric runs
 
+	baseQuery string // query of the current base-url
+
 	httpCache   *httpCache     // set by <http-cache>
 	cacheLookup *lookupState   // set by <cache-lookup>
 	clientRange *expr.Response // the backend's response, if it is a byte range that the client requested

@@ -104,6 +104,10 @@ func SubscriptionKey(r *http.Request, header, query string) string {
 	return ""
 }
 
+// KeySet tells whether a policy has set the header or the query parameter of the subscription key.
+// The backend receives a key only there.
+type KeySet struct{ Header, Query bool }
+
 // SetSubscription sets context.Subscription and context.User for a request that carries
 // the primary or the secondary key of s. The other key is not known, so its hash takes
 // its place. That keeps it unique for policies that use it to tell consumers apart.

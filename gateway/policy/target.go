@@ -43,6 +43,7 @@ func compileTarget(c *compiler, e *element, t terms) runner {
 		}
 		return func(_ context.Context, r *run) error {
 			id := o.id.name(r)
+			r.setBaseQuery("")
 			r.x.Target = Target{Backend: id}
 			if r.x.Request.Backend = nil; r.x.Locate != nil {
 				r.x.Request.Backend = r.x.Locate(id)
@@ -90,11 +91,9 @@ func (o *target) byURL(_ context.Context, r *run) error {
 	if r.x.Target.Backend != "" {
 		return r.did("base-url has no effect after backend-id " + r.x.Target.Backend)
 	}
-	if u.RawQuery != "" { // it precedes the query of the request
-		now, bare := *r.x.Request.HTTP.URL, *u
-		now.RawQuery = append(parseQuery(u.RawQuery), parseQuery(now.RawQuery)...).String()
-		bare.RawQuery = ""
-		r.x.Request.HTTP.URL, u = &now, &bare
+	if r.setBaseQuery(u.RawQuery); u.RawQuery != "" {
+		u = new(*u)
+		u.RawQuery = ""
 	}
 	r.x.Target, r.x.Request.Backend = Target{URL: u}, u
 	if r.x.Trace != nil {

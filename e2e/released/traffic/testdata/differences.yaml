@@ -6,4 +6,11 @@
 #       want: ["client: 200"]    # texts that the new result must contain
 #
 # Every pattern must match a difference. Traffic that was served and now fails does not belong here.
-{}
+subscriptions:
+  - reason: Backends received subscription keys.
+    requests: [header/$gold/orders, header/$all/orders, renamed-header/$all, query, limit/limited/1]
+    want: ["backend 9000: GET /\n", "client: 204"]
+policies:
+  - reason: set-query-parameter moved an overridden parameter to the end.
+    requests: [query]
+    want: ["GET /?a=x+y%2F%26%C3%A9&b=1&d=%2F+e&b=2\n", "client: 204"]
