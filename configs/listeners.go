@@ -3,12 +3,16 @@ package configs
 import (
 	"cmp"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
 	"meridian/configs/netparse"
 	"meridian/configs/yamldoc"
 	"meridian/gateway/backend"
+	"meridian/gateway/mtls"
+	"meridian/gateway/pipeline"
 	"meridian/internal/text/duration"
 	"meridian/routing"
 )
@@ -64,6 +68,7 @@ func (c *listenerCompiler) compile() {
 		}
 		out := c.listener(d, p)
 		c.listenerProfile(d.Profile, &out, p.Key("profile"))
+		c.checkClientAuth(&out, p)
 		c.claimPort(&out, ports, p.Key("port"))
 		c.out.Listeners = append(c.out.Listeners, out)
 	}
@@ -108,6 +113,29 @@ func (c *listenerCompiler) listenerProfile(text string, l *Listener, p *yamldoc.
 		c.out.ListenerHosts = map[string]string{}
 	}
 	c.out.ListenerHosts[l.Name] = c.out.HostOf(l.Profile)
+}
+
+// checkClientAuth rejects a TLS listener that serves a name for which clientAuth requires a certificate.
+func (c *listenerCompiler) checkClientAuth(l *Listener, p *yamldoc.Path) {
+	served := mtls.Config{Hosts: mtls.Hosts{}}
+	if l.TLS == "terminate" && l.Backend != "" { // with passthrough, the backend decides which names it serves
+		served.Hosts["*"] = mtls.Require
+	}
+	for _, r := range l.Routes {
+		for _, name := range r.ServerNames {
+			served.Hosts[name] = mtls.Require
+		}
+	}
+	auth := c.out.MutualTLS
+	names := slices.AppendSeq(slices.Collect(maps.Keys(served.Hosts)), maps.Keys(auth.Hosts))
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
+		if host := pipeline.SampleHost(name); auth.ModeOf(host) == mtls.Require && served.ModeOf(host) == mtls.Require {
+			message := fmt.Sprintf("clientAuth requires a certificate for %s, but listener %s serves that name and "+
+				"cannot check certificates; give it only routes for other server names", name, yamldoc.Quote(l.Name))
+			c.refuseUnsafe(message, c.r.Problem(p, message))
+		}
+	}
 }
 
 // rejectTCPKeys reports keys of a UDP listener that apply only to TCP.
