@@ -90,6 +90,7 @@ func (c *compiler) compileParts() {
 	zones := &zoneCompiler{compiler: c, profiles: profiles, zoneAt: map[dnswire.Name]int{}}
 	zones.compile()
 	zones.nameServerTTL()
+	zones.allowedSources()
 	zones.dnssec()
 	locations.httpsRecords()
 	locations.overrides()

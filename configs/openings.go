@@ -41,7 +41,7 @@ func (s *Service) OpenedBy(next *Service, hasDefault bool, keys *subscription.In
 			out = append(out, fmt.Sprintf("requests for %s would go to %s, without %s", describe(o.API), describe(o.To), o.Lost))
 		}
 	}
-	return out
+	return append(out, s.widenedSources(next)...)
 }
 
 // refuseUnsafe reports a problem that lets clients in. It is only a warning in a plan that an earlier release

@@ -9,6 +9,10 @@ type ProfileDocument struct {
 	Name string `json:"name" rule:"required,length=253"`
 	// Set to Disabled to stop answering queries for this name. Default: Enabled.
 	ProfileStatus yamldoc.Toggle `json:"profileStatus,omitempty"`
+	// Networks (CIDR) or addresses whose DNS queries get the profile's answers, if the zone allows
+	// them too. Others get REFUSED. A client subnet in the query does not count. Generated names follow
+	// the gateway profile. Default: all addresses.
+	AllowedSources []string `json:"allowedSources,omitempty" rule:"items=256"`
 	// Routing method that selects the endpoint for each query. Default: Performance.
 	TrafficRoutingMethod string `json:"trafficRoutingMethod,omitempty" rule:"enum=Performance|Priority|Weighted|Geographic|MultiValue|Subnet"`
 	// TTL of the answers, in seconds. Default: 30; 10 if all endpoints answer with Meridian's gateways.

@@ -12,6 +12,10 @@ type ServiceDocument struct {
 	Name string `json:"name" rule:"required,length=63"`
 	// DNS zone that is delegated to the service, such as gtm.example.com.
 	Zone string `json:"zone" rule:"required"`
+	// Networks (CIDR) or addresses from which DNS queries for the zone are answered. Others get
+	// REFUSED. A client subnet in the query does not count. Default: those of a served zone that
+	// contains this one, or else all addresses.
+	AllowedSources []string `json:"allowedSources,omitempty" rule:"items=256"`
 	// Files whose lists, such as profiles, backends and apis, are appended to those of this
 	// document. Each entry is a path or a pattern such as `teams/*.yaml`, inside the document's
 	// directory.
@@ -117,6 +121,9 @@ type HostnameDocument struct {
 	// With dns: zone, whether the apex has only its static records, instead of the answers of the
 	// gateway profile. Default: false.
 	StaticApex bool `json:"staticApex,omitempty"`
+	// With dns: zone, the networks (CIDR) or addresses from which DNS queries for that zone are
+	// answered. Default: those of a served zone that contains it, or else all addresses.
+	AllowedSources []string `json:"allowedSources,omitempty" rule:"items=256"`
 }
 
 // SOADocument sets fields of the SOA records. The serial number is always the plan

@@ -20,6 +20,10 @@ type Question struct {
 	Client   netip.Prefix // EDNS client subnet; the zero Prefix sends none
 	Resolver netip.Addr   // sender of the query; unmapped
 	Draw     uint64       // random number for the decision
+
+	// ChecksSource refuses the query unless the zone and the profile allow Resolver. The node's own
+	// lookups leave it unset.
+	ChecksSource bool
 }
 
 // Reply is the answer to a Question.
@@ -52,7 +56,7 @@ func (v *View) ask(q Question, explore bool) (Reply, error) {
 		return Reply{}, err
 	}
 	w := v.asker(q.Draw)
-	w.exchange.question.NoExploration = !explore
+	w.exchange.question.NoExploration, w.exchange.ignoresSources = !explore, !q.ChecksSource
 	var reply dns.Msg
 	if err := dnswire.Unpack(&reply, w.respond(nil, msg, Peer{Addr: q.Resolver, Transport: TCP}, time.Now())); err != nil {
 		return Reply{}, fmt.Errorf("parsing this server's reply for %q: %w", q.Name, err)

@@ -33,6 +33,8 @@ type exchange struct {
 	query  query
 	parsed rcode // result of parsing the query
 
+	ignoresSources bool // see Question.ChecksSource
+
 	buf      []byte // the reply so far
 	from     int    // where the reply begins in buf
 	counts   [3]uint16

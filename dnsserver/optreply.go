@@ -18,6 +18,7 @@ func edeStale() extendedError      { return extendedError{3, "no contact with th
 func edeNotReady() extendedError   { return extendedError{14, "no zone loaded yet"} }
 func edeProhibited() extendedError { return extendedError{18, "zone transfers are not supported"} }
 
+func edeSource() extendedError    { return extendedError{18, "the source address is not allowed"} }
 func edeOff() extendedError       { return extendedError{18, "disabled by the operator"} }
 func edeNoAddress() extendedError { return extendedError{14, "no address is known yet"} }
 func edeNoMajority() extendedError {

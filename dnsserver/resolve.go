@@ -25,6 +25,9 @@ func (x *exchange) stepName() bool {
 	if x.query.rrtype == dns.TypeDS && exact && n.isApex() {
 		x.zone = cmp.Or(x.view.signedParent(n), n.zone)
 	}
+	if !x.allowedBy(x.zone.sources) && (!exact || !x.asksForKeys(n)) {
+		return x.refuseSource()
+	}
 	if !x.selectKeys() {
 		return x.refuseWithoutKeys()
 	}
@@ -123,7 +126,7 @@ func (x *exchange) refers(n *node, exact bool, hop int) bool {
 // answer answers from a node's data. If the answer is a CNAME, it returns the target
 // for the caller to follow.
 func (x *exchange) answer(n *node, o owner, hop int) (alias []byte) {
-	if n.dynamic && x.answerDynamic(n, o, hop) {
+	if n.dynamic && x.answerProfile(n, o, hop) {
 		return nil
 	}
 	rrtype := x.query.rrtype

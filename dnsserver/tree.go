@@ -9,6 +9,7 @@ import (
 
 	"github.com/miekg/dns"
 
+	"meridian/dnsserver/dnsconfig"
 	"meridian/internal/network/dnswire"
 	"meridian/routing"
 )
@@ -117,6 +118,7 @@ func (b *zoneBuild) build() {
 		return
 	}
 	b.zone = &zone{name: b.in.Origin, origin: origin, labels: uint8(countLabels(origin)), serial: b.in.Serial}
+	b.zone.sources, b.zone.profileSources = b.in.Sources, b.in.ProfileSources
 	b.tree.connect(origin)
 	b.zone.apex = b.tree.insert(b.zone, origin)
 	b.tree.added = append(make([]*node, 0, 1+len(b.in.Records)), b.zone.apex)
@@ -222,6 +224,9 @@ type zone struct {
 	soa     *rrset // its TTL is its MINIMUM
 	servers []glue // addresses of the zone's own name servers, for NS answers
 	serial  uint32
+
+	sources        dnsconfig.Sources
+	profileSources dnsconfig.ProfileSources
 }
 
 // setSerial changes the serial of a zone that is not served yet.

@@ -22,6 +22,9 @@ type Zone struct {
 	// Signed is set if the plan enables DNSSEC. Answers depend only on dnsserver.Content.ZoneKeys.
 	Signed        bool
 	NameServerTTL uint32 // 0 for the default
+	// Sources limits the whole zone. ProfileSources further limits the answers of profiles.
+	Sources        Sources
+	ProfileSources ProfileSources
 }
 
 // DefaultNSTTL is the default of Zone.NameServerTTL, in seconds.

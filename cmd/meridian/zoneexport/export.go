@@ -65,6 +65,9 @@ func (x *Exporter) Export(z *dnsserver.Zone) File {
 	if z.Signed {
 		w.warn("%s uses DNSSEC, but this file has no keys or signatures. Validating resolvers reject it while the parent has only Meridian's DS record.", z.Origin)
 	}
+	if z.Sources != nil {
+		w.warn("%s has allowedSources, which a zone file cannot express. Restrict it at the new provider.", z.Origin)
+	}
 	fmt.Fprintf(&w.text, "$ORIGIN %s\n", z.Origin)
 	w.record(z.Origin, z.NSTTL(), "SOA", fmt.Sprintf("%s %s %d %d %d %d %d", z.NameServers[0].Name, cmp.Or(z.SOA.Contact, "hostmaster."+z.Origin),
 		x.options.Serial, cmp.Or(z.SOA.Refresh, 3600), cmp.Or(z.SOA.Retry, 600), cmp.Or(z.SOA.Expire, 1209600), cmp.Or(z.SOA.Minimum, 30)))
@@ -74,6 +77,10 @@ func (x *Exporter) Export(z *dnsserver.Zone) File {
 	}
 	for _, name := range slices.SortedFunc(maps.Keys(z.Profiles), dnswire.Name.Compare) {
 		if x.service.Unused(z.Profiles[name]) {
+			continue
+		}
+		if !z.ProfileSources.Of(z.Profiles[name]).Covers(z.Sources) {
+			w.warn("%s is left out, because a zone file cannot express its allowedSources.", name)
 			continue
 		}
 		p := &x.service.Plan.Profiles[z.Profiles[name]]

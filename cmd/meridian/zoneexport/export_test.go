@@ -46,6 +46,7 @@ profiles:
 		"alias":      {profile: flat("lb.test"), want: "lb.test."},
 		"apex":       {profile: flat("lb.test") + apex, want: "192.0.2.30"},
 		"own host":   {profile: flat("host.z.test") + apex, want: "192.0.2.20"},
+		"limited":    {profile: two("Priority, allowedSources: [10.0.0.0/8]", "", ""), warning: "allowedSources"},
 		"unresolved": {profile: flat("gone.test") + apex, warning: "no address"},
 	} {
 		t.Run(name, func(t *testing.T) {

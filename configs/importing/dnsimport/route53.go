@@ -32,7 +32,7 @@ func Route53(sources []importing.Source, o Options) *importing.Result {
 	if guessed {
 		note(fmt.Sprintf("the listing has no SOA record, so it may be incomplete; the zone is assumed to be %s (set it with --zone)", zone))
 	}
-	note("Meridian answers all clients; check that this is not a private hosted zone before you publish it")
+	note("the listing does not say whether this is a private hosted zone; if it is, set allowedSources before you publish it")
 	b.addRoute53(&listing)
 	return b.Finish()
 }

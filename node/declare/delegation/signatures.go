@@ -152,11 +152,14 @@ func (c *zoneCheck) sampleQuestions() []question {
 		missing = origin
 	}
 	questions := []question{{origin, dns.TypeSOA}, {missing, dns.TypeNULL}}
+	if c.zone.Sources != nil { // this node may be refused all other names
+		return questions[:1]
+	}
 	if len(c.zone.Profiles) == 0 {
 		return questions
 	}
 	steered := question{slices.Min(slices.Collect(maps.Keys(c.zone.Profiles))), dns.TypeA}
-	if c.periodic {
+	if c.periodic || c.zone.ProfileSources.Of(c.zone.Profiles[steered.name]) != nil {
 		steered.rrtype = dns.TypeNSEC
 	}
 	return append(questions, steered)

@@ -113,7 +113,9 @@ func (z *Checker) check(ctx context.Context, periodic bool) *api.ZoneCheck {
 	up, dead, lost := "", "", false
 	for i := range l.Service.Zones {
 		c := &zoneCheck{checker: z, zone: &l.Service.Zones[i], serial: l.Serial, periodic: periodic, out: out}
-		c.checkParent(ctx, l.Service.Zones)
+		if c.zone.Sources == nil || c.zone.Signed { // a private zone needs no delegation
+			c.checkParent(ctx, l.Service.Zones)
+		}
 		c.checkServers(ctx)
 		c.checkTrust(ctx)
 		if i == 0 {
@@ -176,6 +178,10 @@ func (c *zoneCheck) query(ctx context.Context, server netip.AddrPort, role, tran
 	if left := c.checker.opts.LeftToOthers; err != nil && left != nil && left(server.Addr()) {
 		c.addNote("%s is in this location and does not answer over %s from here, as is usual behind NAT; "+
 			"to check it, run `meridian zone check` in another location", server, transport)
+		return nil
+	}
+	if err == nil && c.zone.Sources != nil && r.RcodeName == "REFUSED" {
+		c.addNote("%s refuses queries for %s over %s from here, as is expected outside allowedSources", server, name, transport)
 		return nil
 	}
 	p := api.ZoneProbe{Server: server.String(), Role: role, Transport: transport, OK: err == nil}
@@ -245,6 +251,9 @@ func (c *zoneCheck) compare(server netip.AddrPort, transport string, r *resolver
 		}
 	}
 	ns, want := c.listed(slices.Concat(r.Answer, r.Authority)), c.planned()
+	if len(ns) == 0 && c.zone.Sources != nil {
+		return
+	}
 	if len(ns) == 0 {
 		c.notDelegating++
 		c.addFinding("parent %s (%s) does not delegate %s (%s), so resolvers cannot find its names; add the records that `meridian zone delegation` prints to the parent zone",

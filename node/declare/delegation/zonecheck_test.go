@@ -186,6 +186,14 @@ func TestZoneCheck(t *testing.T) {
 		})
 	}
 
+	t.Run("private zone", func(t *testing.T) {
+		newDNSServer(t, at("127.0.0.12"), true, refer(nil, nil))
+		newDNSServer(t, at("127.0.0.13"), true, refuse)
+		c := newChecker(t, delegated+"allowedSources: [10.0.0.0/8]", recursive.Addr(), Options{Port: port}).Check(t.Context())
+		if !c.OK || len(c.Notes) != 2 {
+			t.Errorf("got findings %q and notes %q, want only a note for each transport", c.Text, c.Notes)
+		}
+	})
 	t.Run("clustered server with another serial", func(t *testing.T) {
 		newDNSServer(t, at("127.0.0.12"), true, refer(ns, glue))
 		newDNSServer(t, at("127.0.0.13"), true, serve("7", ns))

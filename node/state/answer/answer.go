@@ -27,7 +27,7 @@ func Question(service *configs.Service, q api.ResolveRequest) (dnsserver.Questio
 	if !from.IsValid() {
 		from = netip.AddrFrom4([4]byte{127, 0, 0, 1})
 	}
-	return dnsserver.Question{Name: name, Type: rrtype, Client: q.Client, Resolver: from}, nil
+	return dnsserver.Question{Name: name, Type: rrtype, Client: q.Client, Resolver: from, ChecksSource: q.Resolver.IsValid()}, nil
 }
 
 // qualify turns the name in a request into a fully qualified one. A name is left as it
