@@ -10,3 +10,11 @@ http2:
   - reason: A client could reach a backend's private sites with a Host that the plan does not name.
     requests: [node-backend]
     want: ["Host: 127.0.0.11:9001", "client: 204"]
+subscriptions:
+  - reason: Backends received subscription keys.
+    requests: [header/$gold/orders, header/$all/orders, renamed-header/$all, query, limit/limited/1]
+    want: ["backend 9000: GET /\n", "client: 204"]
+policies:
+  - reason: set-query-parameter moved an overridden parameter to the end.
+    requests: [query]
+    want: ["GET /?a=x+y%2F%26%C3%A9&b=1&d=%2F+e&b=2\n", "client: 204"]
