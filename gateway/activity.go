@@ -55,10 +55,7 @@ func (g *Gateway) Refresh(r *Route) {
 
 // findActivity completes x.route. Health checks reach a standby's backends too.
 func (x *exchange) findActivity() {
-	const grpcHealthCheck = "/grpc.health.v1.Health/Check"
-	reads := x.r.Method == http.MethodGet || x.r.Method == http.MethodHead
-	healthCheck := x.probe && (reads && x.r.Header["Upgrade"] == nil || x.r.URL.Path == grpcHealthCheck)
-	if !healthCheck {
+	if !x.probe {
 		x.route = x.g.WithActivity(x.route, x.arrival.Host)
 	}
 }

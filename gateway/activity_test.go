@@ -83,7 +83,7 @@ func TestRequestsFollowTheActiveLocation(t *testing.T) {
 				})
 				p.route.set(Route{})
 				req, _ := http.NewRequestWithContext(t.Context(), http.MethodPost, p.url(), strings.NewReader("body"))
-				req.Header.Set(headerProbe, "1") // only reads count as health checks
+				req.Header.Set(headerProbe, "1") // the header alone grants nothing
 				res, got := do(t, client, req)
 				if res.StatusCode != http.StatusOK {
 					got = res.Header.Get(headerReason)

@@ -37,7 +37,7 @@ func ArrivalOf(ctx context.Context) (Arrival, bool) {
 const (
 	headerRelay    = "Meridian-Relay"    // describes the client of a relayed request; see encodeRelayHeader
 	headerReason   = "Meridian-Reason"   // why the request was refused
-	headerProbe    = "Meridian-Probe"    // marks a health check; any client can set it, so it must not grant anything
+	headerProbe    = "Meridian-Probe"    // marks a health check; see exchange.probe
 	headerGateway  = "Meridian-Gateway"  // on status paths, why the gateway is not in service
 	headerBalancer = "Meridian-Balancer" // on status paths, "serving" if other gateways keep the load balancer in service
 	headerBackup   = "Meridian-Backup"   // the location that responds to a probe of another gateway's address
@@ -49,11 +49,12 @@ func (x *exchange) identify() bool {
 	if x.conn.Trusted {
 		x.applyProxyHeaders()
 	}
-	if x.present.Internal || x.present.Forwarding {
-		headers.StripSpoofable(x.r.Header, x.conn.Trusted)
+	listed := x.g.opts.TrustedHeaders
+	if x.present.Internal || x.present.Forwarding || len(listed) > 0 {
+		headers.StripSpoofable(x.r.Header, listed, x.vouched)
 	}
 	if x.r.Trailer != nil {
-		headers.StripSpoofable(x.r.Trailer, false)
+		headers.StripSpoofable(x.r.Trailer, listed, nil)
 	}
 	x.assignIDs()
 	return false
@@ -84,7 +85,8 @@ func (x *exchange) assignIDs() {
 // reports.
 func (x *exchange) applyProxyHeaders() {
 	from := x.conn.Client.Addr()
-	x.proxies = headers.ParseProxyChain(x.r, from, x.arrival.Scheme, x.g.opts.Trusted)
+	x.vouched = x.g.opts.TrustedHeaders
+	x.proxies = headers.ParseProxyChain(x.r, from, x.arrival.Scheme, x.g.opts.Trusted, x.vouched)
 	x.arrival.Scheme = x.proxies.Scheme
 	if x.proxies.Client != from {
 		x.arrival.Client = netip.AddrPortFrom(x.proxies.Client, 0)

@@ -128,16 +128,23 @@ func TestSharedConnections(t *testing.T) {
 }
 
 // TestIdentityHeaders checks that identity headers, in any spelling, reach a backend
-// only from a trusted proxy.
+// only from a trusted proxy that sets them.
 func TestIdentityHeaders(t *testing.T) {
 	names := []string{
 		"X-Real-IP", "X_Real_IP", "X-Client-IP", "True-Client-IP", "CF-Connecting-IP", "X-Azure-ClientIP", "X-Azure-SocketIP", "Fastly-Client-IP",
 		"X-Original-URL", "X-Rewrite-URL", "X-Original-Host", "Client-Cert", "X-ARR-ClientCert", "x_arr_clientcert",
 	}
-	for trusted, g := range map[bool]*Gateway{
-		true:  start(t, Options{Local: mirror{}, Router: newSwitchable(Route{}), Trusted: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}}),
-		false: start(t, Options{Local: mirror{}, Router: newSwitchable(Route{})}),
+	proxies, listed := []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, []string{"X-Real-Ip", "Client-Cert"}
+	for name, c := range map[string]struct {
+		Options
+		want int
+	}{
+		"listed":    {Options{Trusted: proxies, TrustedHeaders: listed}, 2},
+		"unlisted":  {Options{Trusted: proxies}, 0},
+		"untrusted": {Options{TrustedHeaders: listed}, 0},
 	} {
+		c.Local, c.Router = mirror{}, routeFunc(here)
+		g := start(t, c.Options)
 		for version, client := range map[string]*http.Client{"h1": h1(t), "h2c": h2c(t)} {
 			req, err := http.NewRequest(http.MethodGet, "http://"+g.Addrs()[0].String(), nil)
 			if err != nil {
@@ -148,11 +155,11 @@ func TestIdentityHeaders(t *testing.T) {
 			}
 			req.Header.Set("X-Realm", "stays")
 			_, text := do(t, client, req)
-			if got := strings.Count(text, "192.0.2.66"); (got > 0) != trusted {
-				t.Errorf("%s, trusted %t: %d of %d fields came through: %s", version, trusted, got, len(names), text)
+			if got := strings.Count(text, "192.0.2.66"); got != c.want {
+				t.Errorf("%s, %s: %d of %d fields came through: %s", version, name, got, len(names), text)
 			}
 			if parseSeen(t, text).Header.Get("X-Realm") != "stays" {
-				t.Errorf("%s, trusted %t: X-Realm is gone", version, trusted)
+				t.Errorf("%s, %s: X-Realm is gone", version, name)
 			}
 		}
 	}

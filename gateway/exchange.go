@@ -33,7 +33,8 @@ type exchange struct {
 	start   time.Time
 	target  string // the request target as the client sent it
 	present headers.Present
-	probe   bool // the request has headerProbe
+	marked  bool // the request has headerProbe, which any client can send
+	probe   bool // the request is a health check of the plan
 
 	holdsShare     bool // takeShare has counted the request
 	holdsProbeSlot bool
@@ -44,9 +45,11 @@ type exchange struct {
 	relayedConn relayedConn         // the client connection of a relayed request
 	proxies     *headers.ProxyChain // original request as reported by a trusted proxy; nil for other peers
 	traceID     string
-	foreignID   string // the X-Request-Id of the client, if it is not safe enough for Arrival.ID
-	certError   error  // why the client's certificate was refused
+	foreignID   string   // the X-Request-Id of the client, if it is not safe enough for Arrival.ID
+	certError   error    // why the client's certificate was refused
+	vouched     []string // the headers that a trusted proxy has set
 	route       Route
+	unlocated   bool // residency ignores the client's address
 	gate        Gate // nil if the request is not steered
 	service     *fairshare.Service
 
@@ -78,7 +81,8 @@ func (g *Gateway) newExchange(w http.ResponseWriter, r *http.Request, relayed bo
 	x := &exchange{g: g, in: r, conn: c, start: time.Now(), outcome: stats.OutcomeRefused}
 	c.BeginRequest(r)
 	x.present = headers.Scan(r.Header)
-	x.probe = x.present.Internal && r.Header[headerProbe] != nil
+	x.marked = x.present.Internal && r.Header[headerProbe] != nil
+	x.probe = x.marked && g.opts.IsHealthCheck(r)
 	x.arrival = Arrival{Client: c.Client, Scheme: "http", Host: headers.HostOf(r.Host), Relayed: relayed}
 	if r.TLS != nil {
 		x.arrival.Scheme = "https"

@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"fmt"
 	"net/http"
 	"net/netip"
 	"net/url"
@@ -16,6 +17,7 @@ import (
 // client, and which headers Local receives. The test's client is 127.0.0.1.
 func TestForwardingHeaders(t *testing.T) {
 	front := []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("10.0.0.0/8"), netip.MustParsePrefix("fd00::/8")}
+	listed := []string{"X-Forwarded-For", "X-Forwarded-Proto", "X-Forwarded-Host", "Forwarded"}
 	type fields struct{ For, Proto, Host, Forwarded, Client string }
 	plain := fields{For: "127.0.0.1", Proto: "http", Host: "api.contoso.com", Forwarded: `for="127.0.0.1";host="api.contoso.com";proto=http`, Client: "127.0.0.1"}
 	for name, c := range map[string]struct {
@@ -78,7 +80,7 @@ func TestForwardingHeaders(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			var asked string
-			g := start(t, Options{Trusted: c.trusted, Local: mirror{}, Router: routeFunc(func(_ string, client netip.Addr) Route {
+			g := start(t, Options{Trusted: c.trusted, TrustedHeaders: listed, Local: mirror{}, Router: routeFunc(func(_ string, client netip.Addr) Route {
 				asked = client.String()
 				return Route{}
 			})})
@@ -106,7 +108,7 @@ func TestForwardingHeaders(t *testing.T) {
 			if tried.Header == nil {
 				tried.Header = http.Header{}
 			}
-			from, scheme := headers.SetForwarded(tried, netip.MustParseAddr("127.0.0.1"), c.trusted)
+			from, scheme := headers.SetForwarded(tried, netip.MustParseAddr("127.0.0.1"), c.trusted, listed)
 			if from.String() != got.Client || scheme != got.Proto {
 				t.Errorf("tried out: got %s by %s, want %s by %s", from, scheme, got.Client, got.Proto)
 			}
@@ -132,7 +134,9 @@ func TestForwardingHeaders(t *testing.T) {
 // TestRelayedClient checks that the client that a trusted proxy reports survives a
 // relay.
 func TestRelayedClient(t *testing.T) {
-	p := newRelayPair(t, mirror{}, mirror{}, func(off, _ *Options) { off.Trusted = []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")} })
+	p := newRelayPair(t, mirror{}, mirror{}, func(off, _ *Options) {
+		off.Trusted, off.TrustedHeaders = []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}, []string{"X-Forwarded-Proto"}
+	})
 	req, err := http.NewRequest(http.MethodGet, p.url(), nil)
 	if err != nil {
 		t.Fatal(err)
@@ -146,6 +150,59 @@ func TestRelayedClient(t *testing.T) {
 	}
 	if got := s.Header["Cdn-Loop"]; len(got) != 1 {
 		t.Errorf("got CDN-Loop %q, want only the first gateway", got)
+	}
+}
+
+// TestProxyVouchesOnlyForListedHeaders has a trusted proxy pass on everything that a client has sent.
+func TestProxyVouchesOnlyForListedHeaders(t *testing.T) {
+	const forwarded = "for=192.0.2.8;host=b.example;proto=https"
+	all := http.Header{
+		"X-Forwarded-For": {"192.0.2.9"}, "X-Forwarded-Host": {"a.example"}, "X-Forwarded-Proto": {"https"},
+		"X-Forwarded-Port": {"1"}, "Forwarded": {forwarded},
+	}
+	for _, c := range []struct {
+		sent         http.Header
+		listed, want string
+	}{
+		{all, "", "192.0.2.9 http://www.example:"},
+		{all, "X-Forwarded-Proto X-Forwarded-Port", "192.0.2.9 https://www.example:1"},
+		{all, "X-Forwarded-Host", "192.0.2.9 http://a.example:"},
+		{all, "Forwarded", "192.0.2.8 https://b.example:"},
+		{http.Header{"Forwarded": {forwarded}}, "", "192.0.2.8 http://www.example:"},
+	} {
+		r := &http.Request{URL: &url.URL{Scheme: "http"}, Host: "www.example", Header: c.sent.Clone()}
+		proxy := netip.MustParsePrefix("10.0.0.1/32")
+		client, scheme := headers.SetForwarded(r, proxy.Addr(), []netip.Prefix{proxy}, strings.Fields(c.listed))
+		got := fmt.Sprintf("%s %s://%s:%s", client, scheme, r.Header.Get("X-Forwarded-Host"), r.Header.Get("X-Forwarded-Port"))
+		if got != c.want {
+			t.Errorf("with %q listed: got %s, want %s", c.listed, got, c.want)
+		}
+	}
+}
+
+// TestListedHeadersAcrossRelays gives the two gateways of a relay different lists.
+func TestListedHeadersAcrossRelays(t *testing.T) {
+	proxy, listed := []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}, []string{"X-Forwarded-Host", "X-User"}
+	for name, c := range map[string]struct {
+		trusted       []netip.Prefix
+		first, second []string
+		want          string
+	}{
+		"listed by both":       {proxy, listed, listed, "alice"},
+		"listed by the first":  {proxy, listed, nil, "alice"},
+		"listed by the second": {proxy, nil, listed, ""},
+		"not from the proxy":   {nil, listed, nil, ""},
+	} {
+		p := newRelayPair(t, mirror{}, mirror{}, func(off, on *Options) {
+			off.Trusted, off.TrustedHeaders, on.TrustedHeaders = c.trusted, c.first, c.second
+		})
+		req, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, p.url(), nil)
+		req.Header = http.Header{"X-User": {"alice"}, "X_user": {"mallory"}}
+		_, text := do(t, h1(t), req)
+		h := parseSeen(t, text).Header
+		if h.Get("X-User") != c.want || h["X_user"] != nil || h["X-Forwarded-Host"] == nil {
+			t.Errorf("%s: got %v, want X-Forwarded-Host and only the user %q", name, h, c.want)
+		}
 	}
 }
 

@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"net/http"
+	"net/netip"
 	"runtime"
 	"slices"
 
@@ -95,17 +96,32 @@ func (x *exchange) findRoute() bool {
 		return x.refuse(ReasonBadRequest)
 	}
 	x.route = x.g.opts.Router.Arrive(x.arrival.Host, x.arrival.Client.Addr())
-	if x.probe {
-		return x.interceptProbe()
+	if x.route.Outside() && (x.probe || x.g.opts.IsHealthCheck(x.r)) { // the checks of an endpoint's target are not marked
+		x.probe, x.unlocated = true, true
+		x.route = x.g.opts.Router.Arrive(x.arrival.Host, x.routedAddr())
 	}
-	x.g.NoteClient()
+	if x.marked && x.interceptProbe() {
+		return true
+	}
+	if !x.probe {
+		x.g.NoteClient()
+	}
 	return false
+}
+
+// routedAddr returns the address that determines the residency boundary of the request. A health
+// check tests this location, wherever its sender is.
+func (x *exchange) routedAddr() netip.Addr {
+	if x.unlocated {
+		return netip.IPv4Unspecified()
+	}
+	return x.arrival.Client.Addr()
 }
 
 // dispatch serves the request locally, refuses it or relays it.
 func (x *exchange) dispatch() bool {
 	if x.g.opts.Restrict != nil {
-		x.record.Restriction = x.g.opts.Restrict(x.arrival.Host, x.arrival.Client.Addr(), x.arrival.Via)
+		x.record.Restriction = x.g.opts.Restrict(x.arrival.Host, x.routedAddr(), x.arrival.Via)
 	}
 	x.findGate()
 	x.findActivity()

@@ -65,6 +65,9 @@ type Options struct {
 	// HasAPI reports whether an API exists. The metrics of other APIs are deleted. It may be nil.
 	HasAPI func(name string) bool
 
+	// IsHealthCheck reports whether a request is one that a health check of the plan sends. It may be nil.
+	IsHealthCheck func(*http.Request) bool
+
 	// Restrict returns the limits on the backends of a request, or nil. via is Arrival.Via.
 	// Restrict may be nil.
 	Restrict func(host string, client netip.Addr, via string) record.Restriction
@@ -102,8 +105,10 @@ type Options struct {
 	Unhealthy func() string              // lists the services with too few healthy backends, or returns "" if they are not checked separately; may be nil
 	Claims    func(r *http.Request) bool // reports whether an API handles a request for StatusPathShort; if nil, none does
 
-	Trusted   []netip.Prefix // proxies whose Forwarded and X-Forwarded-* headers are trusted; those from other peers are replaced
-	AccessLog io.Writer      // receives lines of JSON; if it blocks, lines are dropped rather than delaying requests; nil disables the access log
+	Trusted        []netip.Prefix // proxies that may state the client's address
+	TrustedHeaders []string       // canonical names of the headers that those proxies set, and that nobody else may send
+
+	AccessLog io.Writer // receives lines of JSON; if it blocks, lines are dropped rather than delaying requests; nil disables the access log
 
 	Redirect Redirect // from HTTP to HTTPS
 
@@ -176,6 +181,9 @@ func (o Options) withDefaults() Options {
 	}
 	if o.MutualTLS == nil {
 		o.MutualTLS = func() *mtls.Config { return nil }
+	}
+	if o.IsHealthCheck == nil {
+		o.IsHealthCheck = func(*http.Request) bool { return false }
 	}
 	if o.PeerOf == nil {
 		o.PeerOf = func(net.Conn) string { return "" }

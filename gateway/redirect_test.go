@@ -46,6 +46,7 @@ func TestRedirectToHTTPS(t *testing.T) {
 			g := start(t, Options{
 				Listen: []Listener{{Address: "127.0.0.1:0"}, {Address: "127.0.0.1:0", TLS: true}}, Certificates: []servercert.Files{files},
 				Router: routeFunc(here), Local: instant{}, Trusted: c.trusted, Redirect: Redirect{Enabled: true, Port: c.port},
+				TrustedHeaders: []string{"X-Forwarded-For", "X-Forwarded-Proto", "Forwarded"},
 			})
 			ports := strings.NewReplacer("PLAIN", strconv.Itoa(portOf(g.Addrs()[0])), "TLS", strconv.Itoa(portOf(g.Addrs()[1])))
 			client := h1(t)

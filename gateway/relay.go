@@ -51,6 +51,9 @@ func (x *exchange) releaseRelay() {
 // separated by dots.
 const paramCounted = "&counted="
 
+// paramVouched is the parameter of the relay header that holds exchange.vouched, separated by dots.
+const paramVouched = "&vouched="
+
 // setRelayHeaders adds the headers that describe the client to a peer.
 func (x *exchange) setRelayHeaders(counted []string) {
 	x.setHeader(x.r.Header, slotRelay, headerRelay, x.relayHeader("", counted))
@@ -61,7 +64,11 @@ func (x *exchange) setRelayHeaders(counted []string) {
 func (x *exchange) relayHeader(params string, counted []string) string {
 	a := x.arrival
 	a.From, a.Via, a.TTL = x.g.opts.Node, x.g.opts.Location, x.route.TTL
-	value := encodeRelayHeader(a) + peerlink.RestoreParams(x.r) + connParams(x.conn) + params
+	if x.route.Outside() {
+		a.Via = "" // this location must not determine the boundary
+	}
+	value := encodeRelayHeader(a) + paramVouched + strings.Join(x.vouched, ".") +
+		peerlink.RestoreParams(x.r) + connParams(x.conn) + params
 	if len(counted) > 0 {
 		value += paramCounted + strings.Join(counted, ".")
 	}
@@ -196,9 +203,23 @@ func (x *exchange) acceptRelayed() bool {
 		x.record.Counted = strings.Split(ids, ".")
 	}
 	x.isRepeat = strings.Contains(values[0], paramRepeat)
+	x.stripUnvouched(values[0])
 	x.assignIDs()
 	x.route = x.g.RouteRelayed()
 	return x.route.Action == disposition.Refuse && x.refuse(x.route.Refusal())
+}
+
+// stripUnvouched removes those of Options.TrustedHeaders that the peer did not get from a trusted
+// proxy, because its own list may differ. A peer that does not say is trusted with all of them.
+func (x *exchange) stripUnvouched(relayHeader string) {
+	listed := x.g.opts.TrustedHeaders
+	if _, rest, found := strings.Cut(relayHeader, paramVouched); !found {
+		x.vouched = listed
+	} else if names, _, _ := strings.Cut(rest, "&"); names != "" {
+		x.vouched = strings.Split(names, ".")
+	}
+	headers.StripListed(x.r.Header, listed, x.vouched)
+	headers.StripListed(x.r.Trailer, listed, nil)
 }
 
 // peer returns the authenticated name of the node that relayed the request.

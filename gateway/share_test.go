@@ -105,7 +105,9 @@ func TestHungServicesLeaveRoom(t *testing.T) {
 }
 
 func TestFewProbesExceedTheShare(t *testing.T) {
-	s := newHangingServices(t, func(off, _ *Options) { off.Limits.Connections = 100 })
+	s := newHangingServices(t, func(off, _ *Options) {
+		off.Limits.Connections, off.IsHealthCheck = 100, func(*http.Request) bool { return true }
+	})
 	s.route.set(Route{})
 	s.send(h1(t), "healthy")
 	s.fill(h1, "hung")

@@ -25,7 +25,7 @@ func (x *exchange) refuseImpersonation() bool {
 	switch {
 	case x.conn.Backup == nil:
 		return false
-	case x.probe || x.isStatusPath():
+	case x.marked || x.isStatusPath():
 		x.outcome = stats.OutcomeStatus
 		x.w.Header().Set("Cache-Control", "no-store")
 		x.w.Header().Set(headerBackup, x.g.opts.Location)
@@ -84,7 +84,7 @@ func (x *exchange) interceptProbe() bool {
 // If Options.Stranded reports true, Meridian's probes get status 503 even without a deep check.
 func (x *exchange) sendInService() {
 	x.listUnhealthy()
-	if x.failsDeepCheck() || x.probe && x.g.opts.Stranded != nil && x.g.opts.Stranded() {
+	if x.failsDeepCheck() || x.marked && x.g.opts.Stranded != nil && x.g.opts.Stranded() {
 		x.w.Header().Set(headerReason, string(ReasonPools))
 		x.w.sendText(http.StatusServiceUnavailable, "too few backends are healthy\n")
 		return

@@ -64,6 +64,7 @@ func TestSteering(t *testing.T) {
 			}
 			here, there := &fixedGate{why: tt.why}, &fixedGate{why: tt.why}
 			p := newRelayPair(t, app("here"), app("there"), func(off, on *Options) {
+				off.IsHealthCheck = func(*http.Request) bool { return true }
 				off.GateOf, on.GateOf = func(string) Gate { return here }, func(string) Gate { return there }
 				off.Alternatives = func(*http.Request, Arrival, disposition.Reason, record.CanServe) []Peer {
 					return []Peer{{tt.peer, "b"}}

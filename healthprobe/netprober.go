@@ -60,7 +60,7 @@ func NewNetProber(o ProberOptions) *NetProber {
 	if o.Dialer == nil {
 		o.Dialer = &net.Dialer{KeepAlive: -1}
 	}
-	o.Agent = cmp.Or(o.Agent, "Meridian")
+	o.Agent = cmp.Or(o.Agent, defaultAgent)
 	return &NetProber{opt: o}
 }
 

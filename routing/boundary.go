@@ -39,10 +39,9 @@ func (s *Structure) HasResidency() bool { return len(s.boundaries) > 0 }
 // Boundary returns the locations that may handle a request, or nil if the profile has no residency.
 // reached is the location that received the request. Boundary ignores health and does not allocate.
 //
-// The result is normally the client's own boundary. However, DNS may have routed by another
-// address, such as the resolver's. If the receiving location is outside the client's boundary, or
-// the client's country is unknown, the result is the intersection of all boundaries that contain
-// that location.
+// The result is the client's own boundary. If the client's country is unknown, DNS may have routed
+// by another address, such as the resolver's. The result is then the intersection of all boundaries
+// that contain the receiving location.
 func (s *Structure) Boundary(profile ProfileID, client netip.Addr, reached LocationName) *Boundary {
 	all := s.boundaries[profile]
 	if all == nil {
@@ -50,10 +49,15 @@ func (s *Structure) Boundary(profile ProfileID, client netip.Addr, reached Locat
 	}
 	chain := s.chainAt(s.clients.Find(client))
 	own := &all.byTerritory[all.profile.territoryOf(chain)]
-	if chain[0] != World && own.Allows(reached) {
+	if chain[0] != World {
 		return own
 	}
 	return cmp.Or(all.byLocation[reached], own)
+}
+
+// Locates reports whether the geographic area of a client is known.
+func (s *Structure) Locates(client netip.Addr) bool {
+	return s.chainAt(s.clients.Find(client))[0] != World
 }
 
 func (s *Structure) chainAt(b BlockID) []GeoCode {

@@ -2,6 +2,7 @@ package routing
 
 import (
 	"fmt"
+	"net/netip"
 	"testing"
 )
 
@@ -41,7 +42,7 @@ func TestResidencySharesEqualPriorities(t *testing.T) {
 func TestBackendNameWithinBoundary(t *testing.T) {
 	b := newFixture(t, "profile p Geographic residency\n a @eu geo=GEO-EU\n b @us geo=WORLD\nprofile q Priority\n a @eu\n b @us")
 	p, us := b.profileID("p"), client(t, "us", 0).Addr
-	europe := b.s.Boundary(p, us, "eu")
+	europe := b.s.Boundary(p, netip.IPv4Unspecified(), "eu")
 	if !b.s.StaysWithin(europe, p, "eu") || b.s.StaysWithin(europe, b.profileID("q"), "eu") {
 		t.Errorf("want only p to stay within %v", europe.Locations)
 	}

@@ -102,7 +102,7 @@ gateway: {listen: [{address: "127.0.1.1:8080"}, {address: "127.0.1.1:8081"}, {ad
 	if diff := cmp.Diff([]netip.Addr{netip.MustParseAddr("127.0.1.1"), netip.MustParseAddr("127.0.1.2")}, g.Advertise, cmpAddr()); diff != "" {
 		t.Errorf("advertised (-want +got):\n%s", diff)
 	}
-	if diff := cmp.Diff(prefixes("127.0.0.0/8", "::1/128", "10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7"), g.Direct, cmpAddr()); diff != "" {
+	if diff := cmp.Diff(prefixes("127.0.0.0/8", "::1/128"), g.Direct, cmpAddr()); diff != "" {
 		t.Errorf("direct (-want +got):\n%s", diff)
 	}
 	want := gatewayconfig.Limits{

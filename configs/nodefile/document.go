@@ -234,9 +234,12 @@ type GatewaySection struct {
 	Backend string `json:"backend,omitempty" rule:"env,length=2048"`
 	// Allowed backend addresses and DNS refresh settings for backends.
 	Backends BackendsSection `json:"backends,omitzero"`
-	// IP addresses or networks of proxies in front of this gateway. The gateway trusts
-	// their Forwarded, X-Forwarded-* and PROXY protocol headers. Default: none.
+	// IP addresses or networks of proxies in front of this gateway. They may state the client's
+	// address in X-Forwarded-For, in Forwarded or with the PROXY protocol. Default: none.
 	TrustedProxies []string `json:"trustedProxies,omitempty" rule:"items=1000"`
+	// Headers that trustedProxies always set or remove, such as X-Forwarded-Proto. The gateway accepts
+	// them from those proxies, and removes them from other requests. Default: none.
+	TrustedProxyHeaders []string `json:"trustedProxyHeaders,omitempty" rule:"items=32"`
 	// Access log of the gateway. Default: no access log.
 	AccessLog *AccessLogSection `json:"accessLog,omitempty"`
 	// Sources of access tokens for authentication-managed-identity. A policy without
@@ -310,7 +313,7 @@ type ListenerSection struct {
 // DirectSection restricts access to the direct names.
 type DirectSection struct {
 	// Client networks that may use the direct names. An empty list allows no clients.
-	// Default: loopback and private addresses.
+	// Default: loopback addresses.
 	Allow *[]string `json:"allow,omitempty" rule:"items=1000"`
 }
 

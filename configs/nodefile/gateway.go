@@ -2,8 +2,10 @@ package nodefile
 
 import (
 	"cmp"
+	"fmt"
 	"net"
 	"net/netip"
+	"net/textproto"
 	"regexp"
 	"slices"
 	"strconv"
@@ -31,10 +33,10 @@ func (g *GatewaySection) configured() bool {
 // gateway role.
 func (c *compiler) gateway(role bool, allowed []netip.Prefix) *Gateway {
 	d, p := &c.doc.Gateway, yamldoc.Top("gateway")
-	private := []string{"127.0.0.0/8", "::1/128", "10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7"} // RFC 1918, RFC 4193
+	loopback := []string{"127.0.0.0/8", "::1/128"} // a private address may be a load balancer that hides its clients
 	out := &Gateway{
 		Listen: c.listeners(d.Listen, p.Key("listen")),
-		Direct: yamldoc.ParseEach(c.r, yamldoc.Or(d.Direct.Allow, private), p.Key("direct").Key("allow"), netparse.Network),
+		Direct: yamldoc.ParseEach(c.r, yamldoc.Or(d.Direct.Allow, loopback), p.Key("direct").Key("allow"), netparse.Network),
 		Limits: c.gatewayLimits(&d.Limits, p.Key("limits")),
 
 		CacheSize:       int64(d.Cache.SizeMiB) << 20,
@@ -55,7 +57,8 @@ func (c *compiler) gateway(role bool, allowed []netip.Prefix) *Gateway {
 		out.Limits.LateRequests = c.timeout(late, 0, 4*time.Minute, p.Key("lateRequestTimeout"))
 	}
 	out.Identities, out.Loggers = c.identities(d.Identities, p.Key("identities")), c.loggers(d.Loggers, p.Key("loggers"))
-	out.Redirect = c.redirect(d, p)
+	out.TrustedProxyHeaders = c.proxyHeaders(d, p.Key("trustedProxyHeaders"))
+	out.Redirect = c.redirect(d, out.TrustedProxyHeaders, p)
 	c.advertise(out, role, p)
 	if d.Backend != "" {
 		out.Backend = yamldoc.Parsed(c.r, d.Backend, p.Key("backend"), netparse.BackendURL)
@@ -72,15 +75,31 @@ func (c *compiler) gateway(role bool, allowed []netip.Prefix) *Gateway {
 	return out
 }
 
+// proxyHeaders compiles gateway.trustedProxyHeaders.
+func (c *compiler) proxyHeaders(d *GatewaySection, p *yamldoc.Path) []string {
+	if len(d.TrustedProxyHeaders) > 0 && len(d.TrustedProxies) == 0 {
+		c.r.Fail(p, "requires gateway.trustedProxies; list the addresses of the proxy there")
+	}
+	return yamldoc.ParseEach(c.r, d.TrustedProxyHeaders, p, func(name string) (string, error) {
+		const allowed = "abcdefghijklmnopqrstuvwxyz0123456789-"
+		if name == "" || len(name) > 64 || strings.Trim(strings.ToLower(name), allowed) != "" {
+			return "", fmt.Errorf("%s must be a header name of up to 64 letters, digits and hyphens", yamldoc.Quote(name))
+		}
+		return textproto.CanonicalMIMEHeaderKey(name), nil
+	})
+}
+
 // redirect converts the settings of the redirect from HTTP to HTTPS.
-func (c *compiler) redirect(d *GatewaySection, p *yamldoc.Path) gatewayconfig.Redirect {
+func (c *compiler) redirect(d *GatewaySection, proxyHeaders []string, p *yamldoc.Path) gatewayconfig.Redirect {
 	hasTLS := slices.ContainsFunc(d.Listen, func(l ListenerSection) bool { return l.TLS })
+	learnsScheme := slices.Contains(proxyHeaders, "X-Forwarded-Proto") || slices.Contains(proxyHeaders, "Forwarded")
 	switch {
 	case !d.RedirectToHTTPS && d.RedirectPort != 0:
 		c.r.Fail(p.Key("redirectPort"), "can only be used together with redirectToHttps: true")
-	case d.RedirectToHTTPS && !hasTLS && len(d.TrustedProxies) == 0:
+	case d.RedirectToHTTPS && !hasTLS && !learnsScheme:
 		c.r.Fail(p.Key("redirectToHttps"), "would redirect every request, because this gateway never receives HTTPS; "+
-			"add a listener with tls: true, or list the load balancer that terminates TLS under trustedProxies")
+			"add a listener with tls: true, or list the load balancer that terminates TLS under trustedProxies "+
+			"and X-Forwarded-Proto under trustedProxyHeaders")
 	}
 	return gatewayconfig.Redirect{Enabled: d.RedirectToHTTPS, Port: d.RedirectPort}
 }

@@ -145,8 +145,10 @@ type Gateway struct {
 	AllowedBackends []netip.Prefix // exemptions from the block list of loopback, link-local, metadata and own addresses
 	BackendRefresh  time.Duration  // how often backend names are resolved; 0 follows their TTL
 	Kubeconfig      string         // path of the kubeconfig for Services; empty selects the pod's service account
-	TrustedProxies  []netip.Prefix // proxies whose Forwarded and X-Forwarded-* headers are trusted
+	TrustedProxies  []netip.Prefix // proxies that may state the client's address
 	AccessLog       string         // path of the access log; "-" for standard output, empty if disabled
+
+	TrustedProxyHeaders []string // canonical names of the headers that TrustedProxies set
 }
 
 // GatewayListener is a listener for clients.

@@ -9,6 +9,9 @@ type Decision struct {
 	facts  Facts
 }
 
+// Outside reports whether this location is outside the client's residency boundary.
+func (d Decision) Outside() bool { return d.facts&Outside != 0 }
+
 // Action is what a gateway does with a request.
 type Action uint8
 
@@ -49,6 +52,8 @@ const (
 	ReasonStopping
 	ReasonUnassigned
 	ReasonDisabled
+	ReasonOutside
+	ReasonOutsideNoMatch
 	ReasonStale
 	ReasonNotReady
 	ReasonGatewayDown

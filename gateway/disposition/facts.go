@@ -9,6 +9,7 @@ const (
 	NoPlan                         // the node has no plan to serve
 	Direct                         // the host is the direct name of this location
 	DirectDenied                   // the same, and the client is not listed in gateway.direct
+	Outside                        // this location is outside the client's residency boundary
 	Disabled                       // the location is out of service for the host's profile
 	Loss                           // a loss drill affects the profile in this location
 	Outage                         // an outage drill does

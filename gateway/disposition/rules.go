@@ -68,6 +68,13 @@ func rules() [numReasons]rule {
 		action: Relay, reason: ReasonDisabled, code: "location_disabled", traits: late | lastResorts | probeDisabled,
 		text: "{location} is disabled{profile}",
 	}, {
+		anyOf: Outside, when: AnswerElsewhere,
+		action: Relay, reason: ReasonOutside, code: "residency", traits: lastResorts,
+		text: "{location} is outside the client's residency boundary, which has an enabled location",
+	}, {
+		when: Outside, action: Refuse, reason: ReasonOutsideNoMatch, code: "no_match",
+		text: "{location} is outside the client's residency boundary",
+	}, {
 		when: Stale, action: Relay, reason: ReasonStale, code: "node_not_ready", traits: lastResorts | probeNotReady,
 		text: "{node} is not ready, because its plan or its records are out of date",
 	}, {

@@ -15,13 +15,18 @@ func TestLaws(t *testing.T) {
 		if f&Active != 0 && f&Inactive != 0 || f&(ActiveElsewhere|Switching) != 0 && f&Inactive == 0 {
 			continue
 		}
+		if f&Outside != 0 && f&(Relayed|NoPlan|Direct|DirectDenied) != 0 {
+			continue
+		}
 		asked := 0
 		d := Decide(f&^answers, func() Facts { asked++; return f & answers })
 		seen[d.Reason] = true
 		switch {
 		case f&Inactive != 0 && d.Action.MayServe():
 			t.Fatalf("facts %b: a gateway that is not active serves", f)
-		case asked > 1, asked > 0 && (f&withdrawn == 0 || f&Direct != 0 || f&(Relayed|Inactive) == Relayed):
+		case f&Outside != 0 && d.Action.MayServe():
+			t.Fatalf("facts %b: a gateway outside the boundary serves", f)
+		case asked > 1, asked > 0 && (f&(withdrawn|Outside) == 0 || f&Direct != 0 || f&(Relayed|Inactive) == Relayed):
 			t.Fatalf("facts %b: DNS was asked %d times", f, asked)
 		case f&(Relayed|Inactive) == Relayed && (d.Action == Relay || d.Action == PreferRelay):
 			t.Fatalf("facts %b: a relayed request is relayed again", f)

@@ -3,6 +3,7 @@ package headers
 import (
 	"net/http"
 	"net/textproto"
+	"slices"
 	"strings"
 )
 
@@ -39,14 +40,37 @@ func Scan(h http.Header) (p Present) {
 }
 
 // StripSpoofable removes the headers with which a client could misrepresent itself.
-// Internal and forwarding headers are always removed, and identity headers are removed
-// unless the sender is a trusted proxy.
-func StripSpoofable(h http.Header, trusted bool) {
+// listed holds the headers that the operator's proxies set. Those in vouched are kept, because
+// such a proxy has sent them.
+func StripSpoofable(h http.Header, listed, vouched []string) {
+	StripListed(h, listed, vouched)
 	for name := range h {
-		if isInternalHeader(name) || isForwardingHeader(name) || !trusted && isIdentityHeader(name) {
+		describesClient := isForwardingHeader(name) || isIdentityHeader(name)
+		if isInternalHeader(name) || describesClient && !slices.Contains(vouched, name) {
 			delete(h, name)
 		}
 	}
+}
+
+// StripListed removes all spellings of the listed headers, except for those in vouched. It keeps
+// forwarding headers, because those of a relayed request were set or checked by the first gateway.
+func StripListed(h http.Header, listed, vouched []string) {
+	if len(listed) == 0 {
+		return
+	}
+	for name := range h {
+		if slices.Contains(listed, withHyphens(name)) && !slices.Contains(vouched, name) && !isForwardingHeader(name) {
+			delete(h, name)
+		}
+	}
+}
+
+// withHyphens replaces the underscores in a canonical name, which some backends treat as hyphens.
+func withHyphens(name string) string {
+	if strings.IndexByte(name, '_') < 0 {
+		return name
+	}
+	return textproto.CanonicalMIMEHeaderKey(strings.ReplaceAll(name, "_", "-"))
 }
 
 // StripInternal removes the headers that only gateways may set.
@@ -66,13 +90,9 @@ func isInternalHeader(name string) bool {
 
 // isIdentityHeader reports whether name is one of the non-standard headers in which
 // proxies pass on the client's address, certificate or original URL. Backends tend to
-// trust these headers. It also matches spellings with underscores, which some backends
-// treat as equivalent.
+// trust these headers. It also matches spellings with underscores.
 func isIdentityHeader(name string) bool {
-	if strings.IndexByte(name, '_') >= 0 {
-		name = textproto.CanonicalMIMEHeaderKey(strings.ReplaceAll(name, "_", "-"))
-	}
-	switch name {
+	switch withHyphens(name) {
 	case "X-Real-Ip", "X-Client-Ip", "Client-Ip", "True-Client-Ip", "X-Cluster-Client-Ip", "X-Remote-Ip", "X-Remote-Addr",
 		"X-Originating-Ip",
 		"X-Original-Forwarded-For", "X-Proxyuser-Ip", "X-Envoy-External-Address", "X-Appengine-User-Ip", "Fastly-Client-Ip",

@@ -26,13 +26,15 @@ type ProxyChain struct {
 // SetForwarded sets the forwarding headers of r as the gateway would for a request from
 // the given address. It is used to trace a request without sending it. It returns the
 // client's address and the scheme that the client used.
-func SetForwarded(r *http.Request, from netip.Addr, trusted []netip.Prefix) (client netip.Addr, scheme string) {
-	viaProxy := IsTrusted(trusted, from)
+func SetForwarded(
+	r *http.Request, from netip.Addr, trusted []netip.Prefix, listed []string,
+) (client netip.Addr, scheme string) {
 	o := &ProxyChain{Client: from, Scheme: r.URL.Scheme, Host: r.Host}
-	if viaProxy {
-		o = ParseProxyChain(r, from, o.Scheme, trusted)
+	var vouched []string
+	if IsTrusted(trusted, from) {
+		o, vouched = ParseProxyChain(r, from, o.Scheme, trusted, listed), listed
 	}
-	StripSpoofable(r.Header, viaProxy)
+	StripSpoofable(r.Header, listed, vouched)
 	list, elements := o.Format()
 	r.Header.Set("X-Forwarded-For", list)
 	r.Header.Set("X-Forwarded-Proto", o.Scheme)
@@ -42,27 +44,32 @@ func SetForwarded(r *http.Request, from netip.Addr, trusted []netip.Prefix) (cli
 }
 
 // ParseProxyChain parses the forwarding headers from a trusted proxy. The client is the
-// rightmost hop that is not trusted. Forwarded is used only if X-Forwarded-For is
-// absent, because a proxy that does not support Forwarded passes on whatever the client
-// put in it.
-func ParseProxyChain(r *http.Request, from netip.Addr, scheme string, trusted []netip.Prefix) *ProxyChain {
+// rightmost hop that is not trusted. A proxy passes on whatever the client has put in the headers
+// that it does not set, so the scheme and the host are read only from listed headers. The addresses
+// come from X-Forwarded-For, unless it is absent or only Forwarded is listed.
+func ParseProxyChain(
+	r *http.Request, from netip.Addr, scheme string, trusted []netip.Prefix, listed []string,
+) *ProxyChain {
 	h := r.Header
 	o := &ProxyChain{Client: from, Scheme: scheme, Host: r.Host}
-	if list := h["X-Forwarded-For"]; len(list) > 0 {
-		skipped := o.findClient(lastElements(list), trusted, parseHop)
-		o.Scheme = schemeOf(lastElements(h["X-Forwarded-Proto"]), skipped, o.Scheme)
-		if host := h["X-Forwarded-Host"]; len(host) == 1 && validForwardedHost(host[0]) {
-			o.Host = host[0]
-		}
+	sets := func(name string) bool { return slices.Contains(listed, name) }
+	skipped := 0
+	if list := h["X-Forwarded-For"]; len(list) > 0 && (sets("X-Forwarded-For") || !sets("Forwarded")) {
+		skipped = o.findClient(lastElements(list), trusted, parseHop)
 	} else if elements := forwardedElements(h["Forwarded"]); len(elements) > 0 {
-		skipped := o.findClient(elements, trusted, func(e string) (netip.Addr, bool) { return parseHop(forwardedParam(e, "for")) })
-		first := elements[max(0, len(elements)-1-skipped)]
-		o.Scheme = schemeOf([]string{forwardedParam(first, "proto")}, 0, o.Scheme)
-		if host := forwardedParam(first, "host"); validForwardedHost(host) {
-			o.Host = host
+		skipped = o.findClient(elements, trusted, func(e string) (netip.Addr, bool) {
+			return parseHop(forwardedParam(e, "for"))
+		})
+		if first := elements[max(0, len(elements)-1-skipped)]; sets("Forwarded") {
+			o.Scheme = schemeOf([]string{forwardedParam(first, "proto")}, 0, o.Scheme)
+			o.setHost(forwardedParam(first, "host"))
 		}
-	} else { // a proxy that only terminates TLS may send nothing but the scheme
-		o.Scheme = schemeOf(lastElements(h["X-Forwarded-Proto"]), 0, o.Scheme)
+	}
+	if sets("X-Forwarded-Proto") {
+		o.Scheme = schemeOf(lastElements(h["X-Forwarded-Proto"]), skipped, o.Scheme)
+	}
+	if host := h["X-Forwarded-Host"]; len(host) == 1 && sets("X-Forwarded-Host") {
+		o.setHost(host[0])
 	}
 	return o
 }
@@ -115,8 +122,11 @@ func schemeOf(list []string, skipped int, otherwise string) string {
 	return otherwise
 }
 
-func validForwardedHost(host string) bool {
-	return host != "" && len(host) <= maxForwardedHost && IsAuthority(host)
+// setHost adopts a host if it is valid.
+func (o *ProxyChain) setHost(host string) {
+	if host != "" && len(host) <= maxForwardedHost && IsAuthority(host) {
+		o.Host = host
+	}
 }
 
 // lastElements splits a comma-separated header and returns at most its last

@@ -72,7 +72,7 @@ func TestScanFindsWhatIsRemoved(t *testing.T) {
 			StripHopByHop(got)
 		}
 		if !p.Internal && !p.Forwarding {
-			StripSpoofable(got, false)
+			StripSpoofable(got, nil, nil)
 		}
 		if !p.IDs {
 			delete(got, TraceParent)

@@ -234,9 +234,13 @@ func (ed *Edge) relayStream(ctx context.Context, node, listener string, client b
 	if !ok {
 		return nil, errors.New("the node is not registered, or this node has not joined the cluster")
 	}
+	via := string(ed.opts.Location)
+	if ed.opts.Router.Outside(ed.opts.Live(), ed.streamHost(listener, serverName), client.Addr.Addr()) {
+		via = "" // this location must not determine the boundary
+	}
 	return ed.gateway.RelayStream(ctx, node, func(ctx context.Context) (net.Conn, error) { return ed.opts.Peers.DialRelay(ctx, id) }, gateway.Stream{
 		Listener: listener, Client: client.Addr, Local: client.Local, ServerName: serverName, ALPN: client.ALPN, Postgres: client.Postgres,
-		Via: string(ed.opts.Location),
+		Via: via,
 	})
 }
 

@@ -198,6 +198,8 @@ func TestTraceAgreesWithRequest(t *testing.T) {
 		{late | disposition.Loss, 0, "503 drill_loss", "503 drill_loss"},
 		{late | disposition.Stopping, 0, "far", unavailable},
 		{late | disposition.Unassigned, 0, "far", unavailable},
+		{disposition.Outside | disposition.AnswerElsewhere, 0, "far", unavailable},
+		{disposition.Outside | disposition.AnswerNoMatch, 0, "503 no_match", "503 no_match"},
 		{disposition.Stale, 0, "far", unavailable},
 		{disposition.NotReady, 0, "far", "near"},
 		{disposition.GatewayDown, 0, "far", "near"},

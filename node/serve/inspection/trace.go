@@ -230,7 +230,7 @@ func requestOf(ctx context.Context, q *api.RequestQuery, g *nodefile.Gateway) (*
 	}
 	r.URL.Scheme, r.URL.User = u.Scheme, nil
 	a := pipeline.Arrival{ID: explainID}
-	a.Client, a.Scheme = headers.SetForwarded(r, client.Unmap().WithZone(""), g.TrustedProxies)
+	a.Client, a.Scheme = headers.SetForwarded(r, client.Unmap().WithZone(""), g.TrustedProxies, g.TrustedProxyHeaders)
 	return r, a, nil
 }
 

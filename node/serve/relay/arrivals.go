@@ -49,15 +49,26 @@ func (rt *Router) locationFacts(l *snapshot.Live, host string, client netip.Addr
 		allowed := slices.ContainsFunc(rt.opts.Config.Direct, func(p netip.Prefix) bool { return p.Contains(client) })
 		return disposition.Direct | disposition.DirectDenied.If(!allowed)
 	}
-	a, closed := l.Assess(here), false
+	a, closed, outside := l.Assess(here), false, rt.Outside(l, host, client)
 	if l.HasProfileOverrides(here) || l.Structure.HasResidency() {
 		if profile, ok := l.ProfileOf(host); ok {
 			a, closed = l.AssessFor(profile, here), l.Snapshot.Closed(l.Snapshot.Boundary(profile, client, here))
 		}
 	}
-	return disposition.Disabled.If(a.OutOfService() || closed) |
+	return disposition.Disabled.If(a.OutOfService() || closed && !outside) |
+		disposition.Outside.If(outside) |
 		disposition.Loss.If(a.Drill == drill.Loss) |
 		disposition.Outage.If(a.Drill == drill.Outage)
+}
+
+// Outside reports whether a client's address shows that this location is outside its residency boundary.
+func (rt *Router) Outside(l *snapshot.Live, host string, client netip.Addr) bool {
+	if !l.Structure.HasResidency() {
+		return false
+	}
+	here := rt.opts.Location
+	profile, ok := l.ProfileOf(host)
+	return ok && !boundaryOf(l, profile, client, here).Allows(here) && l.Structure.Locates(client)
 }
 
 // followDNS returns the facts about the answer that DNS would now give the client, and adds the
@@ -78,7 +89,7 @@ func (rt *Router) followDNS(
 		NoExploration: true, // a relayed request is not measured
 	}, &d)
 	r.TTL, r.Location = time.Duration(d.TTL)*time.Second, rt.locationOf(l, profile, d.Set)
-	if b := boundaryOf(l, profile, client, here); !b.Allows(r.Location) { // DNS may have seen another address
+	if b := boundaryOf(l, profile, client, here); !b.Allows(r.Location) {
 		r.Location, d.Reason = l.Snapshot.BestWithin(b), routing.ReasonNoMatch
 	}
 	nodes := rt.gatewaysAt(l, r.Location)

@@ -103,7 +103,7 @@ func (m mapping) allows(country, reached, to string) bool {
 			around = append(around, b)
 		}
 	}
-	if own := m.boundary(country); around == nil || country != "" && slices.Contains(own, reached) {
+	if own := m.boundary(country); around == nil || country != "" {
 		return slices.Contains(own, to)
 	}
 	return !slices.ContainsFunc(around, func(b []string) bool { return !slices.Contains(b, to) })
@@ -250,12 +250,15 @@ func TestNothingLeavesBoundary(t *testing.T) {
 			}
 			for _, here := range regions() {
 				rt, host := routerAt(l, here, rng.IntN(5) == 0), oneOf(rng, hosts...)
-				check("late relay", here, rt.Arrive(host, client).Nodes...)
+				route := rt.Arrive(host, client)
+				if check("late relay", here, route.Nodes...); route.Action.MayServe() && c[0] != "" {
+					check("served", here, here)
+				}
 				target := oneOf(rng, "http", "tcp") + oneOf(rng, "", "", oneOf(rng, regions()...))
 				check("backend", here, backends.tried(t.Context(), target, rt.Restrict(host, client, ""))...)
 				for _, why := range []disposition.Reason{
 					disposition.ReasonDisabled, disposition.ReasonStopping, disposition.ReasonNotReady, disposition.ReasonGatewayDown,
-					disposition.ReasonNoBackend, disposition.ReasonAvoided, disposition.ReasonFull,
+					disposition.ReasonNoBackend, disposition.ReasonAvoided, disposition.ReasonFull, disposition.ReasonOutside,
 				} {
 					for _, p := range rt.Alternatives(host, client, why, func(string, map[string]bool) bool { return true }) {
 						check(why.Code(), here, p.Node)
@@ -266,8 +269,34 @@ func TestNothingLeavesBoundary(t *testing.T) {
 		}
 	}
 	t.Log(seen)
-	if len(seen) != 13 {
-		t.Errorf("got %v, want all 13 kinds of decisions", seen)
+	if len(seen) != 15 {
+		t.Errorf("got %v, want all 15 kinds of decisions", seen)
+	}
+}
+
+func TestArrivalOutsideBoundary(t *testing.T) {
+	const german, pay, serve = "194.25.0.1", "pay.gtm.test", "serve "
+	l := nodetest.Live(t, decisionsDocument)
+	closed := nodetest.Live(t, decisionsDocument, switchOff("westeurope", "disabled")...)
+	for _, c := range []struct {
+		live               *snapshot.Live
+		host, client, want string
+	}{
+		{l, pay, german, "relay residency late=false probe= ttl=30s nodes=[westeurope] peers=[westeurope]"},
+		{closed, pay, german, "refuse no_match late=false"},
+		{l, pay, "133.0.0.1", "refuse no_match late=false"},
+		{l, pay, "8.8.8.8", serve},
+		{l, pay, "10.0.0.1", serve},
+		{l, pay, "0.0.0.0", serve},
+		{l, "contoso.gtm.test", german, serve},
+	} {
+		rt, client := routerAt(c.live, "westus2", false), netip.MustParseAddr(c.client)
+		if got := describeRoute(rt, c.host, client); !strings.HasPrefix(got, c.want) {
+			t.Errorf("%s from %s: got %q, want %q", c.host, client, got, c.want)
+		}
+		if n := testing.AllocsPerRun(10, func() { rt.Arrive(c.host, client) }); n != 0 && c.want == serve {
+			t.Errorf("%s from %s: got %v allocations, want 0", c.host, client, n)
+		}
 	}
 }
 

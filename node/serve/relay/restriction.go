@@ -35,8 +35,10 @@ func (rt *Router) Restrict(host string, client netip.Addr, via string) record.Re
 	}
 	here := rt.opts.Location
 	b := boundaryOf(l, profile, client, cmp.Or(routing.LocationName(via), here))
-	if !b.Allows(here) && via == "" && l.DirectHost(host, here) { // a test of a location that is not mapped yet
-		b = &routing.Boundary{Profile: b.Profile, Locations: []routing.LocationName{here}}
+	if !b.Allows(here) && via == "" && l.DirectHost(host, here) { // a test, wherever its sender is
+		if b = boundaryOf(l, profile, netip.IPv4Unspecified(), here); !b.Allows(here) { // not mapped yet
+			b = &routing.Boundary{Profile: b.Profile, Locations: []routing.LocationName{here}}
+		}
 	}
 	if id, single := l.SingleActiveProfile(host); single {
 		return &restriction{l, profile, here, b, &l.Service.Plan.Profiles[id]}

@@ -2,6 +2,7 @@ package snapshot
 
 import (
 	"strings"
+	"sync"
 	"time"
 
 	"meridian/configs"
@@ -39,6 +40,8 @@ type index struct {
 	DrainTTL     time.Duration                       // the largest TTL that a stopping gateway waits for
 	singleActive []routing.ProfileID
 	byCapacity   bool // some weights depend on the number of gateways
+
+	healthChecks func() map[healthCheck]bool // built on first use
 }
 
 func newIndex(s *configs.Service) index {
@@ -54,6 +57,7 @@ func newIndex(s *configs.Service) index {
 		Unprobed: map[dnswire.Name]routing.EndpointID{},
 	}
 	x.subjects = subjectsOf(s, x.near)
+	x.healthChecks = sync.OnceValue(func() map[healthCheck]bool { return healthChecksOf(s) })
 	x.addProfiles(s)
 	x.addHosts(s)
 	x.addOwnHealth(s)

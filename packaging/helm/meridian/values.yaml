@@ -126,6 +126,7 @@ gateway:
   # Expect the PROXY protocol on the HTTP and TLS ports. Requires trustedProxies.
   proxyProtocol: false
   trustedProxies: []  # networks that the load balancer connects from
+  trustedProxyHeaders: []  # headers that it sets, such as X-Forwarded-Proto
   service:
     type: LoadBalancer
     externalTrafficPolicy: Local  # preserves the client's address

@@ -68,6 +68,9 @@ gateway:
   {{- with $g.trustedProxies }}
   trustedProxies: {{ toJson . }}
   {{- end }}
+  {{- with $g.trustedProxyHeaders }}
+  trustedProxyHeaders: {{ toJson . }}
+  {{- end }}
   {{- with $g.lateRequestTimeout }}
   lateRequestTimeout: {{ . }}s
   {{- end }}
