@@ -10,6 +10,9 @@ http2:
   - reason: A client could reach a backend's private sites with a Host that the plan does not name.
     requests: [node-backend]
     want: ["Host: 127.0.0.11:9001", "client: 204"]
+  - reason: A client could set these headers through a proxy, so they must be listed in trustedProxyHeaders.
+    requests: [trusted-proxy]
+    want: ["X-Forwarded-For: 192.0.2.1, 127.0.0.1", "X-Forwarded-Host: contoso.gtm.example", "client: 204"]
 subscriptions:
   - reason: Backends received subscription keys.
     requests: [header/$gold/orders, header/$all/orders, renamed-header/$all, query, limit/limited/1]
