@@ -58,9 +58,9 @@ type BackendDocument struct {
 	// With resolve: kubernetes, the name of the Service port to use. Default: the port whose
 	// number is in the url.
 	ServicePort string `json:"servicePort,omitempty"`
-	// What to do when the host name no longer resolves to any address. With keep, the
-	// gateway continues to use the last known addresses. With drain, it stops sending
-	// traffic to the backend. Default: keep.
+	// What to do when the host name no longer resolves to any address. With drain, the
+	// gateway stops sending traffic to the backend. With keep, it continues to use the last
+	// known addresses, as it always does while the resolver fails. Default: drain.
 	EmptyAnswer string `json:"emptyAnswer,omitempty" rule:"enum=keep|drain"`
 	// HTTP version to use for this backend. 2or1 uses HTTP/2 if the backend offers it.
 	// Quote the values "1" and "2" in YAML. Default: 1 for http, 2or1 for https.

@@ -88,7 +88,7 @@ func (c *backendCompiler) singleBackend(d *BackendDocument, p *yamldoc.Path) *co
 	timeouts := p.Key("timeouts")
 	out := backend.Backend{
 		Name:    d.Name,
-		Resolve: d.Resolve, EmptyDrains: d.EmptyAnswer == "drain", HTTPVersion: d.HTTPVersion, ProxyProtocol: proxyVersion(d.ProxyProtocol),
+		Resolve: d.Resolve, EmptyKeeps: d.EmptyAnswer == "keep", HTTPVersion: d.HTTPVersion, ProxyProtocol: proxyVersion(d.ProxyProtocol),
 		TLS:        c.backendTLS(&d.TLS, p.Key("tls")),
 		CloseAfter: c.closeAfter(d.CloseConnectionsAfter, p.Key("closeConnectionsAfter")),
 		Timeouts: backend.Timeouts{

@@ -34,7 +34,7 @@ backends:
     url: https://backend.example.net:8443
     azureRegion: westus2
     resolve: dns
-    emptyAnswer: drain
+    emptyAnswer: keep
     httpVersion: "2"
     tls: {validateCertificateName: false, serverName: inner.example.net}
     proxy: {url: "http://10.0.0.8:3128", username: me, password: "{{word}}"}
@@ -75,7 +75,7 @@ func TestBackends(t *testing.T) {
 			},
 		},
 		{
-			Name: "full", URL: parseURL(t, "https://backend.example.net:8443"), Region: "westus2", Resolve: "dns", EmptyDrains: true, HTTPVersion: "2",
+			Name: "full", URL: parseURL(t, "https://backend.example.net:8443"), Region: "westus2", Resolve: "dns", EmptyKeeps: true, HTTPVersion: "2",
 			Proxy: parseURL(t, "http://me:value%20of%20password@10.0.0.8:3128"), HostHeader: backend.HostByScheme,
 			TLS: backend.TLS{SkipName: true, ServerName: "inner.example.net"},
 			Timeouts: backend.Timeouts{

@@ -238,9 +238,9 @@ type GatewaySection struct {
 	// IP addresses or networks of proxies in front of this gateway. They may state the client's
 	// address in X-Forwarded-For, in Forwarded or with the PROXY protocol. Default: none.
 	TrustedProxies []string `json:"trustedProxies,omitempty" rule:"items=1000"`
-	// Headers that trustedProxies always set or remove, such as X-Forwarded-Proto. The gateway accepts
-	// them from those proxies, and removes them from other requests. Default: none.
-	TrustedProxyHeaders []string `json:"trustedProxyHeaders,omitempty" rule:"items=32"`
+	// Headers that trustedProxies always set or remove, such as X-Forwarded-Host. The gateway accepts
+	// them from those proxies, and removes them from other requests. Default: X-Forwarded-Proto.
+	TrustedProxyHeaders *[]string `json:"trustedProxyHeaders,omitempty" rule:"items=32"`
 	// Access log of the gateway. Default: no access log.
 	AccessLog *AccessLogSection `json:"accessLog,omitempty"`
 	// Sources of access tokens for authentication-managed-identity. A policy without

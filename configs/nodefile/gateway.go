@@ -77,10 +77,15 @@ func (c *compiler) gateway(role bool, allowed []netip.Prefix) *Gateway {
 
 // proxyHeaders compiles gateway.trustedProxyHeaders.
 func (c *compiler) proxyHeaders(d *GatewaySection, p *yamldoc.Path) []string {
-	if len(d.TrustedProxyHeaders) > 0 && len(d.TrustedProxies) == 0 {
-		c.r.Fail(p, "requires gateway.trustedProxies; list the addresses of the proxy there")
+	if len(d.TrustedProxies) == 0 {
+		if len(yamldoc.Or(d.TrustedProxyHeaders, nil)) > 0 {
+			c.r.Fail(p, "requires gateway.trustedProxies; list the addresses of the proxy there")
+		}
+		return nil
 	}
-	return yamldoc.ParseEach(c.r, d.TrustedProxyHeaders, p, func(name string) (string, error) {
+	// Without the scheme, redirects to HTTPS would loop behind a proxy that terminates TLS.
+	names := yamldoc.Or(d.TrustedProxyHeaders, []string{"X-Forwarded-Proto"})
+	return yamldoc.ParseEach(c.r, names, p, func(name string) (string, error) {
 		const allowed = "abcdefghijklmnopqrstuvwxyz0123456789-"
 		if name == "" || len(name) > 64 || strings.Trim(strings.ToLower(name), allowed) != "" {
 			return "", fmt.Errorf("%s must be a header name of up to 64 letters, digits and hyphens", yamldoc.Quote(name))

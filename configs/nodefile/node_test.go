@@ -96,14 +96,14 @@ service: ../service.yaml
 func TestRedirectSettings(t *testing.T) {
 	const file = "node: {name: a, location: westus2}\nservice: s.yaml\ngateway:\n  listen: [{address: '192.0.2.1:80'}]\n"
 	const proxy = "trustedProxies: [10.0.0.0/8]\n  "
-	const settings = "redirectToHttps: true\n  redirectPort: 8443\n  trustedProxyHeaders: [x-forwarded-proto]"
+	const settings = "redirectToHttps: true\n  redirectPort: 8443"
 	n, err := nodefile.Parse("node.yaml", []byte(file+"  "+proxy+settings), noEnv)
 	if want := (gatewayconfig.Redirect{Enabled: true, Port: 8443}); err != nil || n.Gateway.Redirect != want {
 		t.Fatalf("got %+v, %v; want %+v", n, err, want)
 	}
 	for setting, want := range map[string]string{
-		"redirectToHttps: true":                 "never receives HTTPS",
-		proxy + "redirectToHttps: true":         "X-Forwarded-Proto under trustedProxyHeaders",
+		"redirectToHttps: true": "never receives HTTPS",
+		proxy + "redirectToHttps: true\n  trustedProxyHeaders: []": "X-Forwarded-Proto under trustedProxyHeaders",
 		"redirectPort: 8443":                    "together with redirectToHttps",
 		"trustedProxyHeaders: [X-User]":         "requires gateway.trustedProxies",
 		proxy + "trustedProxyHeaders: [X.User]": "must be a header name",

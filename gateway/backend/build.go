@@ -111,7 +111,7 @@ func (b *Backends) newOrigin(dial dialConfig, cfg Backend, n *counters) *origin 
 		dial.tls.ClientSessionCache = tls.NewLRUClientSessionCache(sessionCacheSize)
 	}
 	o := &origin{
-		config: dial, emptyDrains: cfg.EmptyDrains, names: b.options.Names, lookupName: dial.lookupName,
+		config: dial, emptyKeeps: cfg.EmptyKeeps, names: b.options.Names, lookupName: dial.lookupName,
 		services: b.options.Services, service: cfg.Service,
 		allowed: b.options.Allowed, open: b.options.Dial, transport: b.options.Transport,
 		log: b.options.Logger, counts: n, ejections: map[netip.AddrPort]*ejection{}, random: b.options.Random,

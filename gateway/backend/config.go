@@ -42,7 +42,7 @@ type Backend struct {
 	Timeouts      Timeouts
 	HTTPVersion   string // "1", "2" or "2or1"; the default is "1" for http and "2or1" for https
 	ProxyProtocol uint8  // PROXY protocol version that passes the client's address to a TCP or UDP backend; 0 disables it
-	EmptyDrains   bool   // remove all addresses when a lookup returns none, instead of keeping the last known ones
+	EmptyKeeps    bool   // keep the last known addresses when a lookup returns none
 
 	// CloseAfter is how long connections, UDP sessions and tunnels stay open once the backend
 	// is down, tripped, disabled or removed. If it is nil, UDP sessions end immediately and

@@ -146,7 +146,7 @@ func hostPort(u *url.URL) (string, uint16, error) {
 // that the origin's addresses, connections and ejection records depend on.
 func originKey(b Backend, cfg dialConfig) string {
 	h := sha256.New()
-	fmt.Fprintf(h, "%q %q %d %s %d %t %v %q %t", strings.ToLower(b.Name), cfg.target, cfg.kind, cfg.network, cfg.proxyProtocol, cfg.secure, cfg.timeouts, b.Resolve, b.EmptyDrains)
+	fmt.Fprintf(h, "%q %q %d %s %d %t %v %q %t", strings.ToLower(b.Name), cfg.target, cfg.kind, cfg.network, cfg.proxyProtocol, cfg.secure, cfg.timeouts, b.Resolve, b.EmptyKeeps)
 	fmt.Fprintf(h, " lookup %q service %+v", cfg.lookupName, b.Service)
 	if b.Proxy != nil {
 		fmt.Fprintf(h, " proxy %q", b.Proxy.String())

@@ -395,6 +395,7 @@ func TestNamesBreak(t *testing.T) {
 	}}
 	b := start(t, o)
 	config := backend.Config{Backends: []backend.Backend{single(t, "a", "http://app.example", nil)}}
+	config.Backends[0].EmptyKeeps = true
 	target := find(t, build(t, b, config), "a")
 	addresses := func() []backend.AddressStatus { return target.Explain(time.Now()).Members[0].Status.Addresses }
 	lookup := func() string { return target.Explain(time.Now()).Members[0].Status.Lookup }
@@ -432,7 +433,7 @@ func TestNamesBreak(t *testing.T) {
 	if addresses()[0].Failures == 0 {
 		t.Error("192.0.2.1 came back without its record")
 	}
-	config.Backends[0].EmptyDrains = true
+	config.Backends[0].EmptyKeeps = false
 	draining := find(t, build(t, b, config), "a")
 	if code, err := ask(t, draining, &backend.Call{}); code != 200 {
 		t.Errorf("got %d %v", code, err)

@@ -22,8 +22,8 @@ import (
 // Addresses blocks only for the first lookup of a host. After that it returns the known
 // addresses, even if they are stale, and it never modifies a slice that it has
 // returned. If it returns an error and no addresses, the backend keeps its current
-// addresses. The same applies to an empty result without an error, unless the backend
-// has EmptyDrains set.
+// addresses. The same applies to an empty result without an error if the backend
+// has EmptyKeeps set.
 //
 // Refresh requests an early lookup without blocking. It returns a channel that is
 // closed when the running lookup finishes, or nil if no lookup is running.

@@ -36,18 +36,18 @@ type origin struct {
 	variant   func(*mtls.Certificate) *origin // returns the same origin with another client certificate
 	variantOf string                          // lower-case name of the backend if this origin is such a variant
 
-	config      dialConfig
-	open        func(ctx context.Context, network string, a netip.AddrPort) (net.Conn, error)
-	transport   func(TransportOptions) http.RoundTripper
-	emptyDrains bool // Backend.EmptyDrains
-	names       Names
-	lookupName  string // name to pass to Names; empty if the host is an IP address
-	services    Services
-	service     Service // if set, the addresses come from services instead of names
-	allowed     func(netip.Addr) error
-	log         *slog.Logger
-	random      random.Source
-	counts      *counters
+	config     dialConfig
+	open       func(ctx context.Context, network string, a netip.AddrPort) (net.Conn, error)
+	transport  func(TransportOptions) http.RoundTripper
+	emptyKeeps bool // Backend.EmptyKeeps
+	names      Names
+	lookupName string // name to pass to Names; empty if the host is an IP address
+	services   Services
+	service    Service // if set, the addresses come from services instead of names
+	allowed    func(netip.Addr) error
+	log        *slog.Logger
+	random     random.Source
+	counts     *counters
 
 	current     atomic.Pointer[addressList]
 	cursor      atomic.Uint32
@@ -165,7 +165,7 @@ func (o *origin) setAddresses(result *addressList, err error, now time.Time) *ad
 	o.mu.Lock()
 	o.lookupError = reason
 	next, removed := o.current.Load(), []*address(nil)
-	if len(result.found) > 0 || result.pods != nil || err == nil && (next == nil || o.emptyDrains) {
+	if len(result.found) > 0 || result.pods != nil || err == nil && (next == nil || !o.emptyKeeps) {
 		next, removed = o.merge(next, usable, now)
 		next.resolved, next.pods, next.found = result.resolved, result.pods, result.found
 		o.current.Store(next)

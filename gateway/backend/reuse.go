@@ -22,7 +22,7 @@ func (c Config) clone() Config {
 func (b *Backend) Equal(o *Backend) bool {
 	plain := b.Name == o.Name && b.Region == o.Region && b.Resolve == o.Resolve && b.Service == o.Service &&
 		b.Timeouts == o.Timeouts && b.HTTPVersion == o.HTTPVersion && b.ProxyProtocol == o.ProxyProtocol &&
-		b.EmptyDrains == o.EmptyDrains && b.HostHeader == o.HostHeader
+		b.EmptyKeeps == o.EmptyKeeps && b.HostHeader == o.HostHeader
 	return plain && b.TLS.equal(&o.TLS) && b.Credentials.equal(o.Credentials) &&
 		sameValue(b.URL, o.URL) && sameValue(b.Proxy, o.Proxy) && sameValue(b.Breaker, o.Breaker) && sameValue(b.CloseAfter, o.CloseAfter)
 }

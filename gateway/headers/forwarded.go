@@ -45,7 +45,7 @@ func SetForwarded(
 
 // ParseProxyChain parses the forwarding headers from a trusted proxy. The client is the
 // rightmost hop that is not trusted. A proxy passes on whatever the client has put in the headers
-// that it does not set, so the scheme and the host are read only from listed headers. The addresses
+// that it does not set, so the scheme and the host are read only if they are listed. The addresses
 // come from X-Forwarded-For, unless it is absent or only Forwarded is listed.
 func ParseProxyChain(
 	r *http.Request, from netip.Addr, scheme string, trusted []netip.Prefix, listed []string,
@@ -60,8 +60,11 @@ func ParseProxyChain(
 		skipped = o.findClient(elements, trusted, func(e string) (netip.Addr, bool) {
 			return parseHop(forwardedParam(e, "for"))
 		})
-		if first := elements[max(0, len(elements)-1-skipped)]; sets("Forwarded") {
+		first := elements[max(0, len(elements)-1-skipped)]
+		if sets("Forwarded") || sets("X-Forwarded-Proto") {
 			o.Scheme = schemeOf([]string{forwardedParam(first, "proto")}, 0, o.Scheme)
+		}
+		if sets("Forwarded") {
 			o.setHost(forwardedParam(first, "host"))
 		}
 	}

@@ -32,7 +32,7 @@ apis: [{name: api, path: /, backend: back}]
 		{"", "127.0.0.1 http"},
 		{", trustedProxies: [192.0.2.0/24]", "127.0.0.1 http"},
 		{", trustedProxies: [192.0.2.0/24, 127.0.0.0/8]", "203.0.113.7, 127.0.0.1 http"},
-		{", trustedProxies: [127.0.0.0/8], trustedProxyHeaders: [x-forwarded-proto]", "203.0.113.7, 127.0.0.1 https"},
+		{", trustedProxies: [127.0.0.0/8]", "203.0.113.7, 127.0.0.1 https"},
 	} {
 		s := startGatewayNode(t, newNodeDir(t, plan), allowLoopback+test.section, nil)
 		r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+s.Serve.Edge.GatewayAddrs()[0].String()+"/x", http.NoBody)

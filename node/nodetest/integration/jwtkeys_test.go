@@ -29,12 +29,13 @@ func TestSigningKeysWithoutTraffic(t *testing.T) {
 	token := encode([]byte(`{"alg":"EdDSA"}`)) + "." + encode([]byte(`{"iss":"idp","aud":"a","exp":9999999999}`))
 	token += "." + encode(ed25519.Sign(private, []byte(token)))
 	validate := func(url string) string {
-		return `<validate-jwt header-name="Authorization" failed-validation-httpcode="403"><openid-config url="` + url + `" /></validate-jwt>`
+		return `<validate-jwt header-name="Authorization" failed-validation-httpcode="403"><openid-config url="` + url + `" />` +
+			`<audiences><audience>a</audience></audiences></validate-jwt>`
 	}
 	policies := map[string]string{
 		"plain":    "",
 		"fragment": `<include-fragment fragment-id="f" />`,
-		"entra":    `<validate-azure-ad-token tenant-id="URL/tenant" />`,
+		"entra":    `<validate-azure-ad-token tenant-id="URL/tenant"><audiences><audience>a</audience></audiences></validate-azure-ad-token>`,
 		"static":   validate(`@("URL/" + context.Api.Id)`),
 		"dynamic":  validate(`@("URL/" + context.Request.Method)`),
 		"broken":   validate("URL/broken"),
@@ -83,7 +84,8 @@ func TestRegionalProviderDown(t *testing.T) {
 	list, dead := withGateways(threeRegions()[:2]), porttest.Reserve(t, "127.0.0.1").String()
 	list[0].edit = func(*node.Options) {
 		list[0].files.write(t, "app.xml", `<policies><inbound><choose><when condition="@(context.Deployment.GatewayId == "westeurope")">
-<validate-jwt header-name="Authorization"><openid-config url="http://`+dead+`/keys"/></validate-jwt>
+<validate-jwt header-name="Authorization"><openid-config url="http://`+dead+`/keys"/>
+<audiences><audience>a</audience></audiences></validate-jwt>
 </when></choose></inbound></policies>`)
 	}
 	c := startRegions(t, ownGateways+"apis: [{name: app, path: /app, policies: {file: app.xml}}]\n", list)

@@ -204,7 +204,8 @@ autoscale:
 
 // secretPolicies use secrets where errors quote them.
 func secretPolicies(replace *strings.Replacer) map[string]string {
-	const jwt, send = `<validate-jwt header-name="Authorization"><openid-config url="%s"/></validate-jwt>`,
+	const jwt, send = `<validate-jwt header-name="Authorization"><openid-config url="%s"/>` +
+		`<audiences><audience>a</audience></audiences></validate-jwt>`,
 		`<send-request response-variable-name="r"><set-url>%s</set-url></send-request>`
 	policies := map[string]string{
 		"plain":    "",
@@ -349,7 +350,8 @@ backends: [{name: web, url: %q}]
 	must[api.Change](t)(s.Declare.Plans.Editor.PutPlan(t.Context(), plan(""), "", operatorTerms()))
 	s.want(t, "/a", http.StatusOK, "web")
 
-	const keys = `<validate-jwt header-name="Authorization"><openid-config url="%s"/></validate-jwt>`
+	const keys = `<validate-jwt header-name="Authorization"><openid-config url="%s"/>` +
+		`<audiences><audience>a</audience></audiences></validate-jwt>`
 	for _, inbound := range []string{
 		fmt.Sprintf(keys, "ECHO/{{word}}"),
 		fmt.Sprintf(keys, `@("ECHO/" + "{{word}}".Substring(3))`),

@@ -126,7 +126,7 @@ gateway:
   # Expect the PROXY protocol on the HTTP and TLS ports. Requires trustedProxies.
   proxyProtocol: false
   trustedProxies: []  # networks that the load balancer connects from
-  trustedProxyHeaders: []  # headers that it sets, such as X-Forwarded-Proto
+  trustedProxyHeaders: []  # headers that it sets; if empty, X-Forwarded-Proto
   service:
     type: LoadBalancer
     externalTrafficPolicy: Local  # preserves the client's address
