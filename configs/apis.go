@@ -106,14 +106,14 @@ func (c *apiCompiler) checkSkipped(program *policy.Program, products []*pipeline
 		}
 	}
 	for _, p := range programs {
-		problems := p.SkippedChecks()
+		byCache, byScope := p.SkippedChecks()
 		if c.inheriting != nil { // StateSourceDefaults sets skipEnclosing for these
 			for _, file := range p.DependsOnInheritance() {
 				c.inheriting[file] = true
 			}
-			problems = slices.DeleteFunc(problems, func(p policy.Problem) bool { return p.Path == "" })
+			byScope = nil
 		}
-		c.policies.report(problems)
+		c.policies.report(append(byCache, byScope...))
 	}
 }
 

@@ -3,6 +3,7 @@ package configs
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"net/url"
 	"slices"
 	"strings"
@@ -23,30 +24,34 @@ func (c *apiCompiler) checkHiddenAPIs() {
 		return
 	}
 	apis, routes := c.out.APIs, routesOf(c.out.APIs)
-	hiddenBy := make([][]int, len(apis))
-	for host := range routes {
+	hiddenBy := make([]map[int]string, len(apis)) // one host on which each winner takes its requests
+	for _, host := range slices.Sorted(maps.Keys(routes)) {
 		for _, broader := range broaderHosts(host) {
 			for path, i := range routes[broader] {
 				if winner, ok := routes.longest(host, path); ok && !slices.Contains(apis[i].Hosts, host) {
-					hiddenBy[i] = append(hiddenBy[i], winner)
+					if hiddenBy[i] == nil {
+						hiddenBy[i] = map[int]string{}
+					}
+					hiddenBy[i][winner] = host
 				}
 			}
 		}
 	}
 	for i, winners := range hiddenBy {
 		if len(winners) > 0 {
-			slices.Sort(winners)
-			c.checkHidden(i, slices.Compact(winners))
+			c.checkHidden(i, winners)
 		}
 	}
 }
 
-func (c *apiCompiler) checkHidden(i int, winners []int) {
+func (c *apiCompiler) checkHidden(i int, winners map[int]string) {
 	hidden, byName := &c.out.APIs[i], map[string]*pipeline.API{}
 	alone := pipeline.Config{APIs: []pipeline.API{*hidden}}
 	together := pipeline.Config{APIs: []pipeline.API{*hidden}}
-	for _, w := range winners {
-		together.APIs, byName[c.out.APIs[w].Name] = append(together.APIs, c.out.APIs[w]), &c.out.APIs[w]
+	for w, host := range winners {
+		winner := c.out.APIs[w]
+		winner.Hosts = []string{host}
+		together.APIs, byName[winner.Name] = append(together.APIs, winner), &c.out.APIs[w]
 	}
 	var names []string
 	sameBackend := false

@@ -12,7 +12,7 @@ import (
 	"meridian/gateway/policy/subscription"
 )
 
-// OpenedBy describes the ways in which next lets in clients that s refuses. hasDefault is true if a gateway
+// OpenedBy describes the ways in which the APIs of next let in clients that s refuses. hasDefault is true if a gateway
 // forwards the requests that match no API. keys may be nil.
 func (s *Service) OpenedBy(next *Service, hasDefault bool, keys *subscription.Index) (out []string) {
 	used := map[string]bool{}
@@ -41,7 +41,7 @@ func (s *Service) OpenedBy(next *Service, hasDefault bool, keys *subscription.In
 			out = append(out, fmt.Sprintf("requests for %s would go to %s, without %s", describe(o.API), describe(o.To), o.Lost))
 		}
 	}
-	return append(out, s.widenedSources(next)...)
+	return out
 }
 
 // refuseUnsafe reports a problem that lets clients in. It is only a warning in a plan that an earlier release

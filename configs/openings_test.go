@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"meridian/configs"
+	"meridian/gateway/pipeline"
 )
 
 // withPolicies returns a bundle in which global.xml and api.xml have the given inbound steps.
@@ -41,6 +42,14 @@ func TestOpenedBy(t *testing.T) {
 	}
 	notOK, isBot := refuseIf(`!(bool)context.Variables["ok"]`), refuseIf(`context.Request.Headers.ContainsKey("Bot")`)
 	setOK := func(value string) string { return `<set-variable name="ok" value="@(` + value + `)" />` }
+	asks := func(server string) string {
+		return `<send-request response-variable-name="r"><set-url>http://` + server + `/</set-url></send-request>`
+	}
+	const passOn = `<return-response response-variable-name="r" />`
+	const ifDenied = `<choose><when condition="@(((IResponse)context.Variables["r"]).StatusCode != 200)">` + passOn + `</when></choose>`
+	const redirect = `<return-response><set-status code="302" /></return-response>`
+	const ofTenant, ofAnyTenant = "<issuers><issuer>t</issuer></issuers>", `<required-claims><claim name="tid" match="any" /></required-claims>`
+	shared := func(lists string) string { return strings.Replace(token(a+lists), "/c", "/organizations/v2.0/c", 1) }
 	isGet := setOK(`context.Request.Method == "GET"`)
 	for _, c := range []struct {
 		before, after string
@@ -62,6 +71,14 @@ func TestOpenedBy(t *testing.T) {
 		{isGet + "<choose>" + notOK + "</choose>", isGet + "<choose>" + isBot + notOK + "</choose>", false},
 		{"<choose>" + isBot + "</choose>", `<choose><when condition="@(true)" />` + isBot + "</choose>", true},
 		{`<return-response><set-status code="503" /></return-response>`, "", false},
+		{asks("a") + ifDenied, "", true},
+		{asks("a") + ifDenied, asks("b") + ifDenied, true},
+		{asks("a") + passOn, asks("b") + passOn, false},
+		{needsHeader + asks("a") + passOn, asks("a") + passOn, true},
+		{needsHeader + redirect, redirect, true},
+		{redirect, "", false},
+		{shared(ofTenant), shared(ofAnyTenant), true},
+		{shared(ofAnyTenant), shared(ofTenant + ofAnyTenant), false},
 		{"<validate-client-certificate />", `<validate-client-certificate ignore-error="true" />`, true},
 	} {
 		before, after := compileBundle(t, withPolicies(t, oneAPI, "", c.before)), compileBundle(t, withPolicies(t, oneAPI, "", c.after))
@@ -71,16 +88,45 @@ func TestOpenedBy(t *testing.T) {
 	}
 }
 
+func TestOpenedByRename(t *testing.T) {
+	onlyFor := func(property string) string {
+		return `<set-variable name="v" value="@(context.Api.` + property + `)" />
+<choose><when condition="@((string)context.Variables["v"] == "shop")">` + needsHeader + `</when></choose>`
+	}
+	for property, opens := range map[string]bool{"Id": true, "Path": false} {
+		before := compileBundle(t, withPolicies(t, belowGlobal, onlyFor(property), "<base />"))
+		after := compileBundle(t, withPolicies(t, strings.Replace(belowGlobal, "shop", "store", 1), onlyFor(property), "<base />"))
+		if got := before.OpenedBy(after, false, nil); (len(got) > 0) != opens {
+			t.Errorf("%s: got %q, want an opening: %t", property, got, opens)
+		}
+	}
+}
+
+func TestHiddenAPIWithInvalidPath(t *testing.T) {
+	apis := "apis: [{name: site, hosts: [www.shop.de]}, {name: deep, subscriptionRequired: true, path: " +
+		strings.Repeat("/a", 65) + "}]\n"
+	s := compileBundle(t, withPolicies(t, apis, "", ""))
+	if err := pipeline.Check(pipeline.Config{APIs: s.APIs}, nil); !strings.Contains(fmt.Sprint(err), "at most 64 segments") {
+		t.Errorf("got %v", err)
+	}
+}
+
 func TestUnsafePolicies(t *testing.T) {
 	stated := strings.Replace(belowGlobal, "api.xml", "api.xml, skipEnclosing: true", 1)
 	const anyToken = `<validate-jwt header-name="Authorization"><openid-config url="https://login.test/c" />%s</validate-jwt>`
+	const lookup = `<cache-lookup vary-by-developer="false" vary-by-developer-groups="false" />`
+	const refusal = `<return-response><set-status code="%d" /></return-response>`
+	const sometimes = `<choose><when condition="@(context.Request.Method == "GET")">` + refusal + `</when></choose>`
 	for _, c := range []struct{ document, api, want string }{
 		{belowGlobal, "", "can skip <check-header> at global.xml:1"},
 		{belowGlobal, `<choose><when condition="@(false)"><base /></when></choose>`, "can skip <check-header>"},
 		{belowGlobal, `<set-header name="X-Pass"><value>1</value></set-header><base />`, "can skip <check-header>"},
 		{belowGlobal, `<set-header name="X-Team"><value>1</value></set-header><base />`, ""},
 		{stated, "", ""},
-		{oneAPI, `<cache-lookup vary-by-developer="false" vary-by-developer-groups="false" />` + needsHeader, "run it before the lookup"},
+		{oneAPI, lookup + needsHeader, "run it before the lookup"},
+		{oneAPI, lookup + fmt.Sprintf(sometimes, 403), "run it before the lookup"},
+		{oneAPI, lookup + fmt.Sprintf(sometimes, 400), ""},
+		{oneAPI, lookup + fmt.Sprintf(refusal, 403), ""},
 		{oneAPI, fmt.Sprintf(anyToken, ""), "issued for any application"},
 		{oneAPI, fmt.Sprintf(anyToken, `<required-claims><claim name="aud" match="any" /></required-claims>`), ""},
 	} {

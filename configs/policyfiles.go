@@ -147,7 +147,7 @@ func (r *policyReader) report(problems policy.Problems) {
 		switch {
 		case r.seen[problem]:
 		case problem.Unsafe:
-			r.refuseUnsafe(problem.String(), r.withSource(problem))
+			r.refuseUnsafe(problem.File+":"+problem.Path, r.withSource(problem))
 		default:
 			r.r.AddProblem(r.withSource(problem))
 		}

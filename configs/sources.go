@@ -178,8 +178,8 @@ func hasStaticAddress(z *dnsconfig.Zone, name dnswire.Name) bool {
 	})
 }
 
-// widenedSources describes the zones and profiles for which next answers sources that s refuses.
-func (s *Service) widenedSources(next *Service) (out []string) {
+// WidenedSources describes the zones and profiles for which next answers sources that s refuses.
+func (s *Service) WidenedSources(next *Service) (out []string) {
 	note := func(kind string, name dnswire.Name, before, after dnsconfig.Sources) {
 		if !before.Covers(after) {
 			out = append(out, fmt.Sprintf("%s %s would answer DNS queries from outside its allowedSources", kind, hostText(name)))

@@ -78,7 +78,7 @@ func TestWiderSourcesAreAnOpening(t *testing.T) {
 		{inner + "]", "", ""},
 		{inner + "]", inner + ", {name: a.corp.test, dns: zone, staticApex: true, allowedSources: [0.0.0.0/0]}]", "zone a.corp.test"},
 	} {
-		opened := mustCompile(t, sourcesHead+c.before).OpenedBy(mustCompile(t, sourcesHead+c.after), false, nil)
+		opened := mustCompile(t, sourcesHead+c.before).WidenedSources(mustCompile(t, sourcesHead+c.after))
 		if got, _, _ := strings.Cut(strings.Join(opened, ""), " would"); got != c.want || len(opened) > 1 {
 			t.Errorf("from %q to %q: got %q, want %q", c.before, c.after, opened, c.want)
 		}

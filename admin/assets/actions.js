@@ -118,7 +118,7 @@ export function problemAction(problem, page) {
     const location = { id: locationID, name: locationID, ...locations.find((l) => l.id === locationID), disableGateway };
     return !limited && toggleLocation(location, page, ` ${location.name}`);
   };
-  const undo = problem.change && problem.text.match(/meridian plan rollback (\S+) --reason WHY(?: --bypass protection \((.*)\))?/);
+  const undo = problem.change && problem.text.match(/meridian plan rollback (\S+) --reason WHY(?: --bypass protection\.[^:]*: (.*))?/);
   if (undo && !limited) return rollBackPlan(undo[1], undo[2]);
   switch (problem.code) {
     case "location_avoided":

@@ -41,7 +41,7 @@ func (x *exchange) serve() (*http.Response, error) {
 	switch {
 	case !claimed && (x.g.unclaimed == nil || x.api != nil):
 		return x.unmatched()
-	case !claimed: // forwarded with the client's Host and path
+	case !claimed: // forwarded to gateway.backend
 		call := &backend.Call{}
 		if x.clientHost(x.in.Host) == "" {
 			call.Rewrite, call.Path, call.RawPath = true, x.in.URL.Path, x.in.URL.RawPath

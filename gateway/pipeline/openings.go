@@ -10,6 +10,7 @@ import (
 
 	"meridian/gateway/mtls"
 	"meridian/gateway/policy"
+	"meridian/gateway/policy/expr"
 	"meridian/gateway/policy/subscription"
 )
 
@@ -21,18 +22,23 @@ type Opening struct {
 }
 
 // Openings lists the ways in which after serves requests that before refuses for lack of a key, a token, a
-// certificate or an allowed address. isUsed reports whether any subscription has a scope. Both configurations
-// must be valid, and only their APIs, Default and Deployment.MutualTLS are read.
+// certificate or an allowed address. isUsed reports whether any subscription has a scope. Only APIs, Default and
+// Deployment.MutualTLS are read. The result is nil if the APIs are invalid, which Check reports.
 //
 // It builds sample requests for every pair of routes that overlap, and matches them as a gateway does.
 func Openings(before, after Config, isUsed func(subscription.Scope) bool) []Opening {
 	c := comparison{
-		before: newSide(before), after: newSide(after), isUsed: isUsed,
-		samples: map[overlap][]*http.Request{}, found: map[Opening]bool{},
+		before: newSide(before), isUsed: isUsed, samples: map[overlap][]*http.Request{}, found: map[Opening]bool{},
+	}
+	if c.before.table == nil || !c.before.protectsAnything() {
+		return nil
+	}
+	if c.after = newSide(after); c.after.table == nil {
+		return nil
 	}
 	paths := map[string][]string{} // by host pattern
 	for _, s := range []*side{c.before, c.after} {
-		for host := range cmp.Or(s.config.Deployment.MutualTLS, &mtls.Config{}).Hosts {
+		for host := range s.certificateHosts() {
 			paths[host] = append(paths[host], "/")
 		}
 		for i := range s.config.APIs {
@@ -60,12 +66,31 @@ func Openings(before, after Config, isUsed func(subscription.Scope) bool) []Open
 // side is one of the two configurations of a comparison.
 type side struct {
 	generation
-	guards map[*policy.Program][]policy.Guard
+	guards map[guarded][]policy.Guard
+}
+
+type guarded struct {
+	program *policy.Program
+	route   policy.Identity
 }
 
 func newSide(c Config) *side {
-	t, _ := newTable(c.APIs) // they are valid
-	return &side{generation{config: c, table: t}, map[*policy.Program][]policy.Guard{}}
+	t, _ := newTable(c.APIs)
+	return &side{generation{config: c, table: t}, map[guarded][]policy.Guard{}}
+}
+
+func (s *side) certificateHosts() mtls.Hosts {
+	return cmp.Or(s.config.Deployment.MutualTLS, &mtls.Config{}).Hosts
+}
+
+func (s *side) protectsAnything() bool {
+	return len(s.certificateHosts()) > 0 || slices.ContainsFunc(s.table.apis, func(a *api) bool {
+		return slices.ContainsFunc(s.routes(a), func(r route) bool { return s.protects(r, "") })
+	})
+}
+
+func (s *side) protects(r route, host string) bool {
+	return r.api.scopes() != nil || len(s.guardsOf(r, host, "")) > 0
 }
 
 // route is an operation, an API that has none, or the default backend if api is nil.
@@ -101,16 +126,29 @@ func (s *side) guardsOf(r route, host string, scope subscription.Scope) (out []p
 			return []policy.Guard{{Name: "its refusal of keys with the scope " + string(scope)}}
 		}
 		program := m.program()
-		if _, known := s.guards[program]; !known {
-			s.guards[program] = program.Guards()
+		key := guarded{program, m.identity()}
+		if _, known := s.guards[key]; !known {
+			s.guards[key] = program.Guards(key.route)
 		}
-		out = append(out, s.guards[program]...)
+		out = append(out, s.guards[key]...)
 		usesTrust = usesTrust || program.ReadsClientCertificate() && len(out) > 0
 	}
 	if usesTrust {
 		out = append(out, trustGuards(tls.ClientTrust())...)
 	}
 	return out
+}
+
+func (m *match) identity() policy.Identity {
+	var op *expr.Operation
+	if m.op != nil {
+		op = &m.op.about
+	}
+	var product *expr.Product
+	if p := m.consumer.product; p != nil {
+		product = &expr.Product{ID: p.ID, Name: p.Name}
+	}
+	return m.program().IdentityOf(&m.api.about, op, product)
 }
 
 // trustGuards returns the guards of the CAs. A newer revocation list is not weaker, although it may drop
@@ -182,7 +220,7 @@ func (c *comparison) suspects(o overlap, host string) (out []*http.Request) {
 		depth = max(depth, len(patterns[r].segments))
 	}
 	for _, was := range before {
-		if was.api.scopes() == nil && len(c.before.guardsOf(was, host, "")) == 0 {
+		if !c.before.protects(was, host) {
 			continue
 		}
 		for _, is := range after {

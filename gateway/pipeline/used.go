@@ -9,16 +9,25 @@ import (
 )
 
 // resultFlags records whether any request has worked, and whether any has failed, since TakeUsed.
-type resultFlags struct{ worked, failed atomic.Bool }
+type resultFlags struct {
+	worked, failed atomic.Bool
+	everWorked     atomic.Bool // in this generation
+}
 
-// mark reads the flag first, so that requests do not contend for it.
-func (u *resultFlags) mark(worked bool) {
-	flag := &u.failed
-	if worked {
-		flag = &u.worked
+// mark blames a client error on the client, unless no request has worked yet. A request without
+// credentials shows nothing, because anyone can send one.
+func (u *resultFlags) mark(status int) {
+	set := func(flag *atomic.Bool) {
+		if !flag.Load() { // so that requests do not contend for it
+			flag.Store(true)
+		}
 	}
-	if !flag.Load() {
-		flag.Store(true)
+	switch {
+	case status < http.StatusBadRequest:
+		set(&u.worked)
+		set(&u.everWorked)
+	case status >= http.StatusInternalServerError, status != http.StatusUnauthorized && !u.everWorked.Load():
+		set(&u.failed)
 	}
 }
 
@@ -27,10 +36,13 @@ func (m *match) markUsed(resp *http.Response, err error) {
 	if errors.Is(err, record.ErrRelayed) { // the other gateway notes it
 		return
 	}
-	worked := err == nil && resp.StatusCode < http.StatusBadRequest
-	m.api.used.mark(worked)
+	status := http.StatusBadGateway
+	if err == nil {
+		status = resp.StatusCode
+	}
+	m.api.used.mark(status)
 	if m.op != nil {
-		m.op.used.mark(worked)
+		m.op.used.mark(status)
 	}
 }
 

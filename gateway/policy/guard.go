@@ -1,8 +1,11 @@
 package policy
 
 import (
+	"cmp"
 	"slices"
 	"strings"
+
+	"meridian/gateway/policy/expr"
 )
 
 // Guard is one condition that a request must meet to be served. Comparing the guards of two programs shows
@@ -62,12 +65,33 @@ func LostGuards(before, after []Guard) (names []string) {
 	return names
 }
 
-// Guards returns the guards of a program, which may be nil.
-func (p *Program) Guards() []Guard {
+// Identity holds the properties of a route on which the guards of a program depend. It is comparable.
+type Identity [9]write
+
+// IdentityOf returns what a program, which may be nil, reads of a route.
+func (p *Program) IdentityOf(a *expr.API, op *expr.Operation, product *expr.Product) (out Identity) {
+	if p == nil {
+		return out
+	}
+	op, product = cmp.Or(op, &expr.Operation{}), cmp.Or(product, &expr.Product{})
+	for i, w := range (Identity{
+		{"api.id", a.ID}, {"api.name", a.Name}, {"api.path", a.Path}, {"operation.id", op.ID}, {"operation.name", op.Name},
+		{"operation.method", op.Method}, {"operation.urltemplate", op.URLTemplate},
+		{"product.id", product.ID}, {"product.name", product.Name},
+	}) {
+		if p.reads.Includes("context." + w.target) {
+			out[i] = write{w.target, w.text + "\x00"}
+		}
+	}
+	return out
+}
+
+// Guards returns the guards of a program, which may be nil, on a route.
+func (p *Program) Guards(route Identity) []Guard {
 	if p == nil {
 		return nil
 	}
-	w := guardWalk{program: p}
+	w := guardWalk{program: p, writes: route[:]}
 	w.steps(p.switches, inbound, 0, "")
 	w.section(inbound, len(p.levels)-1, "")
 	w.section(backend, len(p.levels)-1, "")
@@ -133,6 +157,9 @@ func (w *guardWalk) branches(choose *step, s section, level int, when string) {
 
 func (w *guardWalk) add(s *step, when string) (refuses bool) {
 	for _, g := range s.access.guards {
+		if s.access.inBranch && when == "" {
+			break
+		}
 		g.Name, g.When = s.describe(), when
 		if refuses = g.Test == ""; !refuses {
 			g.Test += w.inputsOf(g.Test)
@@ -149,7 +176,7 @@ func (w *guardWalk) add(s *step, when string) (refuses bool) {
 // strict as the variables and headers that it reads.
 func (w *guardWalk) inputsOf(text string) string {
 	var inputs strings.Builder
-	text = strings.ToLower(text)
+	text = strings.ReplaceAll(strings.ToLower(text), "?.", ".")
 	for _, earlier := range w.writes {
 		if strings.Contains(text, earlier.target) {
 			inputs.WriteString(earlier.text)

@@ -14,6 +14,8 @@ import (
 // accessFacts is what Program.Guards needs to know about an element.
 type accessFacts struct {
 	guards   []Guard // without Name and When
+	inBranch bool    // the guards count only under a condition; otherwise the response is the API's own
+	isGentle bool    // the refusal may have other reasons than access
 	write    write
 	branches []branchFacts
 }
@@ -37,12 +39,7 @@ func factsOf(e *element) *accessFacts {
 	case "check-header", "validate-client-certificate", "validate-jwt", "validate-azure-ad-token":
 		return credentialFacts(e)
 	case "return-response", "mock-response":
-		if isRefusal(e) {
-			return &accessFacts{guards: []Guard{{}}}
-		} else if strings.Contains(strings.ToLower(e.canonical()), "variable") { // it may return what it has fetched
-			return writes("")
-		}
-		return &accessFacts{}
+		return responseFacts(e)
 	case "set-header", "set-query-parameter", "set-variable":
 		return writes(e.attribute("name").target())
 	case "send-request", "cache-lookup-value":
@@ -78,21 +75,26 @@ func branchesOf(choose *element) (out []branchFacts) {
 	return out
 }
 
-// isRefusal reports whether a response denies access, or may send the client to a sign-in page.
-func isRefusal(e *element) bool {
-	code := e.attribute("status-code")
+// responseFacts finds the responses that deny access, may send the client to a sign-in page, or pass on the
+// decision of another server.
+func responseFacts(e *element) *accessFacts {
+	out, code := &accessFacts{}, e.attribute("status-code")
 	for _, child := range e.children {
 		code = cmp.Or(child.attribute("code"), code)
 	}
 	text, constant := code.literal()
-	switch status, _ := strconv.Atoi(strings.TrimSpace(text)); status {
-	case http.StatusFound, http.StatusSeeOther, http.StatusTemporaryRedirect:
-		return true
-	case http.StatusTooManyRequests:
-		return false
-	default:
-		return status/100 == 4 || code != nil && !constant
+	switch status, _ := strconv.Atoi(strings.TrimSpace(text)); {
+	case status/100 == 4 && status != http.StatusTooManyRequests:
+		return &accessFacts{guards: []Guard{{}}, isGentle: status != http.StatusUnauthorized && status != http.StatusForbidden}
+	case status == http.StatusFound, status == http.StatusSeeOther, status == http.StatusTemporaryRedirect:
+		out = &accessFacts{guards: []Guard{{Test: "redirect"}}, inBranch: true, isGentle: true}
+	case !constant && cmp.Or(code, e.attribute("response-variable-name")) != nil:
+		out = &accessFacts{guards: []Guard{{Test: e.canonical()}}, inBranch: true}
 	}
+	if strings.Contains(strings.ToLower(e.canonical()), "variable") { // it may return what it has fetched
+		out.write = write{"", e.canonical()}
+	}
+	return out
 }
 
 // addressGuards returns one guard for a list of allowed addresses, and one for each forbidden entry.
@@ -144,7 +146,9 @@ func credentialFacts(e *element) *accessFacts {
 			allow("values", child)
 		case "openid-config":
 			allow("issuer-signing-keys", child)
-			allow("issuers", child)
+			if !isMultiTenant(child.canonical()) { // without a list of issuers, it accepts them all
+				allow("issuers", child)
+			}
 		case "backend-application-ids":
 			allow("audiences", child.children...)
 		case "required-claims":

@@ -69,7 +69,7 @@ func compileJWT(c *compiler, e *element, t terms) runner {
 	if len(o.providers.terms) > 0 { // a key of the API's own is not shared with other applications
 		o.checkAudience(c, e)
 	}
-	o.warnOfOpenTenants(c)
+	o.checkTenants(c)
 	return o.run
 }
 

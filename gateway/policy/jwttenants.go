@@ -28,18 +28,21 @@ func (o *tokenCheck) leavesTenantsOpen() bool {
 		!o.restrictsClaim("tid") && !o.restrictsClaim("iss") && !slices.ContainsFunc(o.claims, saysAny)
 }
 
-// warnOfOpenTenants warns if the URL of a provider shows that it has many tenants. A gateway reports
+// checkTenants reports a provider whose URL shows that it has many tenants. A gateway reports
 // the other cases once it has fetched the discovery document.
-func (o *tokenCheck) warnOfOpenTenants(c *compiler) {
+func (o *tokenCheck) checkTenants(c *compiler) {
 	for _, t := range o.providers.terms {
-		text := strings.ToLower(t.literal + t.code)
-		isMultiTenant := strings.Contains(text, "/common/") || strings.Contains(text, "/organizations/.well-known/") ||
-			strings.Contains(text, "/organizations/v2.0/")
-		if isMultiTenant && o.leavesTenantsOpen() {
+		if isMultiTenant(t.literal+t.code) && o.leavesTenantsOpen() {
 			c.unsafe(t.src, t.at, "with this multi-tenant discovery document, <validate-jwt> "+
 				"accepts tokens from every tenant; %s", TenantAdvice)
 		}
 	}
+}
+
+func isMultiTenant(url string) bool {
+	url = strings.ToLower(url)
+	return strings.Contains(url, "/common/") || strings.Contains(url, "/organizations/.well-known/") ||
+		strings.Contains(url, "/organizations/v2.0/")
 }
 
 // checkAudience reports a check that accepts the tokens of every application without saying so.

@@ -90,7 +90,8 @@ func Test(ctx context.Context, o TestOptions) (*TestResult, Problems, error) {
 	host := &offline{answers: o.Answers}
 	x.Trace = func(e TraceEntry) { result.Trace = append(result.Trace, e) }
 	program := Link(tree)
-	problems = append(problems, program.SkippedChecks()...)
+	byCache, byScope := program.SkippedChecks()
+	problems = slices.Concat(problems, byCache, byScope)
 	if err := o.run(ctx, program, x, host); err != nil {
 		return nil, problems, fmt.Errorf("running policies: %w", err)
 	}

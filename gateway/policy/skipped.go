@@ -8,7 +8,9 @@ import (
 
 // SkippedChecks reports access checks that a cache hit or an inner scope skips. Read
 // cannot find these, because they depend on the documents of other scopes.
-func (p *Program) SkippedChecks() Problems { return append(p.skippedByCache(), p.skippedByScope()...) }
+func (p *Program) SkippedChecks() (byCache, byScope Problems) {
+	return p.skippedByCache(), p.skippedByScope()
+}
 
 // DependsOnInheritance lists the documents whose effect SkippingEnclosing would change or allow.
 func (p *Program) DependsOnInheritance() (files []string) {
@@ -38,13 +40,14 @@ func (p *Program) skippedByCache() (out Problems) {
 		if s.name == "cache-lookup" {
 			lookups = append(lookups, s)
 		}
-		if !s.isAccessCheck() && s.name != "cors" {
+		answersAll := strings.HasSuffix(s.name, "-response") && !strings.Contains(s.path, "choose[") // so nothing is stored
+		if answersAll || !s.isAccessCheck() && s.name != "cors" {
 			continue
 		}
 		if i := slices.IndexFunc(lookups, func(lookup *step) bool { return !alternatives(lookup, s) }); i >= 0 {
 			out = append(out, Problem{
 				File: s.file, Line: s.at.Line, Column: s.at.Column, Path: "inbound/" + s.path,
-				Warning: true, Unsafe: s.name != "cors",
+				Warning: true, Unsafe: s.isAccessCheck() && !s.access.isGentle,
 				Message: fmt.Sprintf("<%s> is skipped when %s finds a response; run it before the lookup, or use <http-cache>", s.name, lookups[i].describe()),
 			})
 		}

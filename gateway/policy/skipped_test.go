@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"slices"
 	"strings"
 	"testing"
 )
@@ -18,7 +19,7 @@ func TestSkippedChecks(t *testing.T) {
 		{``, `<choose><when condition="true"><cache-lookup/></when><otherwise>` + filter + `</otherwise></choose>`, ""},
 	} {
 		p := Link(read(t, ScopeAPI, "<inbound>"+c.api+"</inbound>")).WithProduct(read(t, ScopeProduct, "<inbound>"+c.product+"</inbound>"))
-		if got := p.SkippedChecks(); len(got) != min(1, len(c.want)) || c.want != "" && !strings.Contains(got[0].Message, c.want) {
+		if got := slices.Concat(p.SkippedChecks()); len(got) != min(1, len(c.want)) || c.want != "" && !strings.Contains(got[0].Message, c.want) {
 			t.Errorf("%s, %s: got %v; want %q", c.product, c.api, got, c.want)
 		}
 	}

@@ -19,9 +19,13 @@ func openings(o *Options, before, g *snapshot.Generation) []string {
 	if before == nil || before.Bundle.Hash == g.Bundle.Hash {
 		return nil
 	}
+	widened := before.Service.WidenedSources(g.Service)
+	if before.Bundle.SameExcept(g.Bundle, "profiles", "records") { // ExternalDNS makes many such changes
+		return widened
+	}
 	hasBackend := func(n members.Registration) bool { return n.Has(intent.RoleGateway) && !n.NoBackend }
 	hasDefault := o.HasDefaultBackend || slices.ContainsFunc(o.Members.Others(), hasBackend)
-	return before.Service.OpenedBy(g.Service, hasDefault, o.Subscriptions())
+	return append(before.Service.OpenedBy(g.Service, hasDefault, o.Subscriptions()), widened...)
 }
 
 // checkProtection fails if g lets more clients in than before, unless its document confirms that.
@@ -43,7 +47,7 @@ func checkProtection(o *Options, before, g *snapshot.Generation) []safety.Violat
 // confirmation returns what advice must add to a command that replaces active with g.
 func confirmation(o *Options, active, g *snapshot.Generation) string {
 	if opened := openings(o, active, g); len(opened) > 0 {
-		return fmt.Sprintf(" --bypass %s (%s)", catalogue.CheckProtection, listOpenings(opened))
+		return fmt.Sprintf(" --bypass %s. That lets more clients in: %s", catalogue.CheckProtection, listOpenings(opened))
 	}
 	return ""
 }
@@ -51,9 +55,9 @@ func confirmation(o *Options, active, g *snapshot.Generation) string {
 // restoreConfirmation returns the confirmation for a superseded plan, once this node has its document.
 func (st *Status) restoreConfirmation(v intent.PlanVersion) string {
 	l := st.o.Publisher.Load()
-	key := planHash(l) + v.Hash
-	if text, known := st.confirmations.Load(key); known {
-		return text.(string)
+	type result struct{ active, text string }
+	if last, known := st.confirmations.Load(v.Hash); known && last.(result).active == planHash(l) {
+		return last.(result).text
 	}
 	kept, err := st.history.Read(v)
 	if err != nil {
@@ -63,7 +67,7 @@ func (st *Status) restoreConfirmation(v intent.PlanVersion) string {
 	if g, err := st.o.Compiler.Compile(kept.Bundle, kept.Source, v, l.GenerationOrNil()); err == nil {
 		text = confirmation(st.o, l.GenerationOrNil(), g)
 	}
-	st.confirmations.Store(key, text)
+	st.confirmations.Store(v.Hash, result{planHash(l), text})
 	return text
 }
 
@@ -84,7 +88,9 @@ func (fo *Follower) checkSuperseding(before *snapshot.Live, g *snapshot.Generati
 	v, ancestry := before.Version, h.Ancestry()
 	active, _ := fo.history.Find(v)
 	superseded := v.Seq >= h.Seq || ancestry.ReachesBackTo(v) && !ancestry.Contains(v, active.WriterID)
-	if !superseded || active.Standalone || active.Hash == active.Parent.Hash || h.Resolved.Contains(v, active.WriterID) {
+	parent, _ := fo.history.Find(active.Parent)
+	addsNothing := active.Hash == active.Parent.Hash && ancestry.Contains(active.Parent, parent.WriterID)
+	if !superseded || active.Standalone || addsNothing || h.Resolved.Contains(v, active.WriterID) {
 		return nil
 	}
 	if opened := openings(fo.o, before.Generation, g); len(opened) > 0 {

@@ -56,7 +56,7 @@ func TestAdviceConfirmsAnOpening(t *testing.T) {
 	n := startNode(t, t.TempDir(), openAPI(), nil)
 	n.mustLoad(t, openAPI()+"  subscriptionRequired: true\n")
 	first := n.Status.history.Entries()[0].Version()
-	const want = " --bypass protection (API all would lose its subscription key)"
+	const want = " --bypass protection. That lets more clients in: API all would lose its subscription key"
 	if got := n.Status.restoreConfirmation(first); got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}

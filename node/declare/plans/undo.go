@@ -70,7 +70,7 @@ func (ex *executor) undoLatest(ctx context.Context, l *snapshot.Live, o changeRe
 		case !canUndo: // two operators who react to one alert must not undo two changes
 			return nil, api.Errorf(api.Conflict, "there is no change to undo, or the latest one was itself an undo "+
 				"or only edited a profile of ExternalDNS; name a version from meridian plan history")
-		case held != nil:
+		case held != nil && held.Version.Seq > l.Version.Seq:
 			return nil, api.Errorf(api.Conflict, "the latest change was held, so it needs no undo. "+
 				"To undo the change before it, run: meridian plan rollback %s", o.To)
 		case interrupted != nil && interrupted.active == l.Version && time.Since(interrupted.at) < reactionTime:

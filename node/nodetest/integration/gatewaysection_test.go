@@ -31,7 +31,7 @@ apis: [{name: api, path: /, backend: back}]
 	for _, test := range []struct{ section, want string }{
 		{"", "127.0.0.1 http"},
 		{", trustedProxies: [192.0.2.0/24]", "127.0.0.1 http"},
-		{", trustedProxies: [192.0.2.0/24, 127.0.0.0/8]", "203.0.113.7, 127.0.0.1 http"},
+		{", trustedProxies: [192.0.2.0/24, 127.0.0.0/8], trustedProxyHeaders: []", "203.0.113.7, 127.0.0.1 http"},
 		{", trustedProxies: [127.0.0.0/8]", "203.0.113.7, 127.0.0.1 https"},
 	} {
 		s := startGatewayNode(t, newNodeDir(t, plan), allowLoopback+test.section, nil)

@@ -47,8 +47,8 @@ func TestRevertRefusedPlan(t *testing.T) {
 				wantRefusal(t, "a rollback", err, api.Conflict, catalogue.CheckRefusedPlan)
 			} else {
 				us.files.write(t, "service.yaml", threePlaces)
+				wait(t, "the plan being held", func() bool { return hasEvent(us.Node, "plan_held", catalogue.CheckRefusedPlan) })
 			}
-			wait(t, "the plan being held", func() bool { return hasEvent(us.Node, "plan_held", catalogue.CheckRefusedPlan) })
 
 			if name == "recovered" {
 				atlas.lenient.Store(true)
