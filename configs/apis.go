@@ -77,7 +77,9 @@ func (c *apiCompiler) api(d *APIDocument, i int, p *yamldoc.Path) {
 		Protocols: d.Protocols, AsWritten: d.AmbiguousPaths == "asWritten", HostHeader: hostHeader(d.HostHeader),
 		Path: c.apiPath(d.Path, p.Key("path")), ForwardsAnyHost: slices.Equal(d.Hosts, []string{pipeline.AnyHost}),
 	}
-	if !out.ForwardsAnyHost {
+	if len(d.Hosts) > 1 && slices.Contains(d.Hosts, pipeline.AnyHost) {
+		c.r.Fail(p.Key("hosts"), `"*" matches all hosts, so it must be the only entry`)
+	} else if !out.ForwardsAnyHost {
 		out.Hosts = c.hostPatterns(d.Hosts, p.Key("hosts"))
 	}
 	out.SecondAttempt = yamldoc.Or(d.SecondAttempt, true)

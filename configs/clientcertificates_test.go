@@ -168,7 +168,7 @@ func TestClientAuthOpenings(t *testing.T) {
 	for lost, weaker := range map[string]*configs.Service{
 		"the client certificate": service("caFile: ca.pem, crlFile: ca.crl", "request"),
 		"revocation list":        service("caFile: ca.pem", "require"),
-		"its limit to the CAs":   service("caFile: client.pem", "require"),
+		"from other CAs":         service("caFile: client.pem", "require"),
 	} {
 		if got := fmt.Sprint(strict.OpenedBy(weaker, false, nil)); !strings.Contains(got, lost) {
 			t.Errorf("got %s, want the loss of %s", got, lost)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"meridian/configs/yamldoc"
 	"meridian/gateway/mtls"
@@ -34,14 +35,46 @@ func (s *Service) OpenedBy(next *Service, hasDefault bool, keys *subscription.In
 		}
 		return "API " + api
 	}
-	for _, o := range pipeline.Openings(configOf(s), configOf(next), isUsed) {
+	found := pipeline.Openings(configOf(s), configOf(next), isUsed)
+	for _, o := range append(found, s.movedOpenings(next, isUsed)...) {
+		if strings.HasPrefix(o.Lost, "<") {
+			o.Lost += " in its present form"
+		}
 		if o.To == o.API {
 			out = append(out, fmt.Sprintf("%s would lose %s", describe(o.API), o.Lost))
 		} else {
 			out = append(out, fmt.Sprintf("requests for %s would go to %s, without %s", describe(o.API), describe(o.To), o.Lost))
 		}
 	}
+	slices.Sort(out)
+	return slices.Compact(out)
+}
+
+// movedOpenings compares each API that changes its hosts or its path with its former self.
+func (s *Service) movedOpenings(next *Service, isUsed func(subscription.Scope) bool) (out []pipeline.Opening) {
+	former := map[string]*pipeline.API{}
+	for i := range s.APIs {
+		former[s.APIs[i].Name] = &s.APIs[i]
+	}
+	for i := range next.APIs {
+		is := &next.APIs[i]
+		if was := former[is.Name]; was != nil && (was.Path != is.Path || !slices.Equal(was.Hosts, is.Hosts)) {
+			out = append(out, pipeline.Openings(s.alone(was, was.Path), next.alone(is, was.Path), isUsed)...)
+		}
+	}
 	return out
+}
+
+// alone returns a configuration with only one API, at a path on all hosts.
+func (s *Service) alone(a *pipeline.API, path string) (c pipeline.Config) {
+	tls := *s.MutualTLS
+	isOpen := func(pattern string) bool { return s.MutualTLS.ModeOf(pipeline.SampleHost(pattern)) != mtls.Require }
+	if tls.Hosts = (mtls.Hosts{}); !slices.ContainsFunc(a.HostPatterns(), isOpen) {
+		tls.Hosts[pipeline.AnyHost] = mtls.Require
+	}
+	c.APIs, c.Deployment.MutualTLS = []pipeline.API{*a}, &tls
+	c.APIs[0].Hosts, c.APIs[0].Path = nil, path
+	return c
 }
 
 // refuseUnsafe reports a problem that lets clients in. It is only a warning in a plan that an earlier release

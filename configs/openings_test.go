@@ -14,7 +14,10 @@ func withPolicies(t *testing.T, text, global, api string) *configs.Bundle {
 	t.Helper()
 	b, err := configs.NewBundle("service.yaml", []byte(head+text), func(name string) ([]byte, error) {
 		steps := map[string]string{"global.xml": global, "api.xml": api}[name]
-		return []byte("<policies><inbound>" + steps + "</inbound></policies>"), nil
+		if !strings.Contains(steps, "</inbound>") {
+			steps += "</inbound>"
+		}
+		return []byte("<policies><inbound>" + steps + "</policies>"), nil
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -50,6 +53,9 @@ func TestOpenedBy(t *testing.T) {
 	const redirect = `<return-response><set-status code="302" /></return-response>`
 	const ofTenant, ofAnyTenant = "<issuers><issuer>t</issuer></issuers>", `<required-claims><claim name="tid" match="any" /></required-claims>`
 	shared := func(lists string) string { return strings.Replace(token(a+lists), "/c", "/organizations/v2.0/c", 1) }
+	withAttributes := func(text string) string { return strings.Replace(token(a), ">", " "+text+">", 1) }
+	inBackend := func(steps string) string { return "</inbound><backend>" + steps + "</backend>" }
+	ifBot := "<choose>" + isBot + "</choose>"
 	isGet := setOK(`context.Request.Method == "GET"`)
 	for _, c := range []struct {
 		before, after string
@@ -79,6 +85,16 @@ func TestOpenedBy(t *testing.T) {
 		{redirect, "", false},
 		{shared(ofTenant), shared(ofAnyTenant), true},
 		{shared(ofAnyTenant), shared(ofTenant + ofAnyTenant), false},
+		{token(`<required-claims><claim name="aud" match="any" /></required-claims>`), token(a), false},
+		{token(a), withAttributes(`require-scheme="Bearer" require-signed-tokens="true"`), false},
+		{withAttributes(`require-scheme="Bearer"`), token(a), true},
+		{token(a), withAttributes(`require-expiration-time="false"`), true},
+		{withAttributes(`clock-skew="60"`), withAttributes(`clock-skew="9"`), false},
+		{token(a), withAttributes(`clock-skew="9"`), true},
+		{needsHeader, strings.Replace(needsHeader, "X-Pass", "x-pass", 1), false},
+		{isGet + "<choose>" + notOK + "</choose>", strings.Replace(isGet, " == ", "\r\n==", 1) + "<choose>" + notOK + "</choose>", false},
+		{inBackend(ifBot + "<base />"), inBackend("<base />" + ifBot), true},
+		{inBackend("<base />" + ifBot), inBackend(ifBot + "<base />"), false},
 		{"<validate-client-certificate />", `<validate-client-certificate ignore-error="true" />`, true},
 	} {
 		before, after := compileBundle(t, withPolicies(t, oneAPI, "", c.before)), compileBundle(t, withPolicies(t, oneAPI, "", c.after))
@@ -98,6 +114,19 @@ func TestOpenedByRename(t *testing.T) {
 		after := compileBundle(t, withPolicies(t, strings.Replace(belowGlobal, "shop", "store", 1), onlyFor(property), "<base />"))
 		if got := before.OpenedBy(after, false, nil); (len(got) > 0) != opens {
 			t.Errorf("%s: got %q, want an opening: %t", property, got, opens)
+		}
+	}
+}
+
+func TestOpenedByMove(t *testing.T) {
+	before := compileBundle(t, withPolicies(t, "apis: [{name: shop, path: /a, subscriptionRequired: true}]\n", "", ""))
+	for keys, want := range map[string]string{
+		"path: /b, subscriptionRequired: true": "[]",
+		"path: /b":                             "[API shop would lose its subscription key]",
+	} {
+		after := compileBundle(t, withPolicies(t, "apis: [{name: shop, "+keys+"}]\n", "", ""))
+		if got := fmt.Sprint(before.OpenedBy(after, false, nil)); got != want {
+			t.Errorf("%s: got %s, want %s", keys, got, want)
 		}
 	}
 }

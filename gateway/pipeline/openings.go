@@ -154,7 +154,7 @@ func (m *match) identity() policy.Identity {
 // trustGuards returns the guards of the CAs. A newer revocation list is not weaker, although it may drop
 // certificates that have expired.
 func trustGuards(t *mtls.Trust) (out []policy.Guard) {
-	cas := policy.Guard{Name: "its limit to the CAs that clientAuth.caFile has now", Test: "CA", Allowed: []policy.Range{}}
+	cas := policy.Guard{Name: "its refusal of certificates from other CAs", Test: "CA", Allowed: []policy.Range{}}
 	for _, ca := range t.CAs() {
 		cas.Allowed = append(cas.Allowed, policy.Only(string(ca.RawSubjectPublicKeyInfo)))
 	}

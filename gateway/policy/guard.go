@@ -66,7 +66,7 @@ func LostGuards(before, after []Guard) (names []string) {
 }
 
 // Identity holds the properties of a route on which the guards of a program depend. It is comparable.
-type Identity [9]write
+type Identity [11]write
 
 // IdentityOf returns what a program, which may be nil, reads of a route.
 func (p *Program) IdentityOf(a *expr.API, op *expr.Operation, product *expr.Product) (out Identity) {
@@ -75,7 +75,8 @@ func (p *Program) IdentityOf(a *expr.API, op *expr.Operation, product *expr.Prod
 	}
 	op, product = cmp.Or(op, &expr.Operation{}), cmp.Or(product, &expr.Product{})
 	for i, w := range (Identity{
-		{"api.id", a.ID}, {"api.name", a.Name}, {"api.path", a.Path}, {"operation.id", op.ID}, {"operation.name", op.Name},
+		{"api.id", a.ID}, {"api.name", a.Name}, {"api.path", a.Path}, {"api.version", a.Version}, {"api.revision", a.Revision},
+		{"operation.id", op.ID}, {"operation.name", op.Name},
 		{"operation.method", op.Method}, {"operation.urltemplate", op.URLTemplate},
 		{"product.id", product.ID}, {"product.name", product.Name},
 	}) {
@@ -110,6 +111,7 @@ type guardWalk struct {
 	program *Program
 	guards  []Guard
 	writes  []write // of the steps so far
+	sent    bool    // the request may have reached the backend
 }
 
 func (w *guardWalk) section(s section, level int, when string) (refuses bool) {
@@ -119,10 +121,17 @@ func (w *guardWalk) section(s section, level int, when string) (refuses bool) {
 	return level >= 0 && w.steps(w.program.levels[level].parts[s].steps, s, level, when)
 }
 
+// isOutermost reports whether <base /> in the backend section of a level stands for the default forward-request.
+func (w *guardWalk) isOutermost(level int) bool {
+	return !slices.ContainsFunc(w.program.levels[:level], func(t *Tree) bool { return !t.parts[backend].inherits })
+}
+
 // steps adds the guards of a list of steps, and reports whether it refuses every request.
 func (w *guardWalk) steps(list []step, s section, level int, when string) (refuses bool) {
 	for i := 0; i < len(list) && !refuses; i++ {
 		switch st := &list[i]; {
+		case st.name == "forward-request", st.outer && s == backend && w.isOutermost(level):
+			w.sent = true
 		case st.outer:
 			refuses = w.section(s, level-1, when)
 		case st.access == nil:
@@ -160,7 +169,9 @@ func (w *guardWalk) add(s *step, when string) (refuses bool) {
 		if s.access.inBranch && when == "" {
 			break
 		}
-		g.Name, g.When = s.describe(), when
+		if g.Name, g.When = s.describe(), when; w.sent {
+			g.When += "too late for the backend"
+		}
 		if refuses = g.Test == ""; !refuses {
 			g.Test += w.inputsOf(g.Test)
 		}

@@ -134,7 +134,7 @@ func credentialFacts(e *element) *accessFacts {
 	if variable := e.attribute("output-token-variable-name"); variable != nil {
 		out.write = write{variable.target(), test}
 	}
-	out.guards = []Guard{{Test: test}}
+	out.guards = append([]Guard{{Test: test}}, strictnessGuards(test, e)...)
 	allow := func(list string, values ...*element) {
 		for _, v := range values {
 			lists[list] = append(lists[list], Only(v.canonical()))
@@ -158,11 +158,29 @@ func credentialFacts(e *element) *accessFacts {
 			allow(child.name, child.children...)
 		}
 	}
+	if lists["audiences"] != nil {
+		out.guards = append(out.guards, Guard{Test: test + `<claim match="any" name="aud">`})
+	}
 	for _, name := range slices.Sorted(maps.Keys(lists)) {
 		// What an expression in the list reads is an input of the test.
 		out.guards = append(out.guards, Guard{Test: test + name + expressionsIn(lists[name]), Allowed: lists[name]})
 	}
 	return out
+}
+
+// strictnessGuards returns those of the attributes that canonicalTag leaves out.
+func strictnessGuards(test string, e *element) (out []Guard) {
+	if scheme := e.attribute("require-scheme"); scheme != nil {
+		out = append(out, Guard{Test: test + scheme.name + canonicalParts(scheme.parts)})
+	}
+	skew := "0"
+	if a := e.attribute("clock-skew"); a != nil {
+		skew = canonicalParts(a.parts)
+	}
+	if seconds, err := strconv.ParseUint(skew, 10, 32); err == nil {
+		return append(out, Guard{Test: test + "skew", Allowed: []Range{{"", fmt.Sprintf("%010d", seconds+1)}}})
+	}
+	return append(out, Guard{Test: test + "skew" + skew})
 }
 
 func expressionsIn(values []Range) string {
@@ -205,9 +223,16 @@ func (e *element) canonical() string {
 func (e *element) canonicalTag() string {
 	var attributes []string
 	for _, a := range e.attributes {
-		if a.name != "id" && a.name != "output-token-variable-name" && !strings.HasPrefix(a.name, "failed-") {
-			attributes = append(attributes, " "+a.name+`="`+canonicalParts(a.parts)+`"`)
+		value := canonicalParts(a.parts)
+		_, constant := a.literal()
+		switch {
+		case slices.Contains([]string{"id", "output-token-variable-name", "require-scheme", "clock-skew"}, a.name),
+			strings.HasPrefix(a.name, "failed-"), strings.HasPrefix(a.name, "require-") && strings.EqualFold(value, "true"):
+			continue
+		case constant && (a.name == "header-name" || a.name == "name" && e.name == "check-header"):
+			value = strings.ToLower(value)
 		}
+		attributes = append(attributes, " "+a.name+`="`+value+`"`)
 	}
 	slices.Sort(attributes)
 	return "<" + e.name + strings.Join(attributes, "") + ">"
@@ -217,12 +242,21 @@ func canonicalParts(parts []part) string {
 	var out strings.Builder
 	for _, p := range parts {
 		if p.code != nil {
-			out.WriteString("@" + strings.ReplaceAll(p.code.raw, "&quot;", `"`))
+			out.WriteString("@" + withoutLayout(strings.ReplaceAll(p.code.raw, "&quot;", `"`)))
 		} else {
 			out.WriteString(p.text.value)
 		}
 	}
 	return strings.TrimSpace(out.String())
+}
+
+// withoutLayout removes the white space outside the strings of an expression.
+func withoutLayout(code string) string {
+	pieces := strings.Split(code, `"`)
+	for i := 0; i < len(pieces); i += 2 {
+		pieces[i] = strings.Join(strings.Fields(pieces[i]), "")
+	}
+	return strings.Join(pieces, `"`)
 }
 
 func digest(text string) string { return fmt.Sprintf("%.16x", sha256.Sum256([]byte(text))) }

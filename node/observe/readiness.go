@@ -17,7 +17,8 @@ import (
 func newReadiness(b *base.Stage, st *state.Stage, d *declare.Stage, h *Hooks) *readiness.Tracker {
 	t := readiness.New(readiness.Options{
 		Self: b.Describe(), Existing: b.Config.Cluster != nil && b.Config.Cluster.Existing, Registry: b.Members,
-		Live: st.Publisher.Load, PlanRefused: d.Plans.Failures.Refused, Event: st.Journal.Event, Logger: b.Log,
+		Live: st.Publisher.Load, PlanRefused: d.Plans.Failures.Refused, KeepsProtection: d.Plans.Failures.KeepsProtection,
+		Event: st.Journal.Event, Logger: b.Log,
 		Missing: func(l *snapshot.Live) []readiness.Need { return h.missing(b, l) },
 		NewestPlan: func() intent.PlanVersion {
 			head, _ := b.Heads.Newest()

@@ -1,6 +1,7 @@
 package plans
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,7 +27,7 @@ import (
 )
 
 // TestLawClosed generates pairs of plans, and sends requests through the pipelines of both. The second plan must
-// be held exactly if it serves a request that the first refuses.
+// be held exactly if it serves a request that the first refuses, also after an API has moved.
 func TestLawClosed(t *testing.T) {
 	seeds := uint64(400)
 	if testing.Short() {
@@ -52,7 +53,8 @@ func TestLawClosed(t *testing.T) {
 		n.writeFile(t, second)
 		_, err := n.Loader.Reload(t.Context())
 		plan, _ := errors.AsType[*HeldPlan](err)
-		held, opened := plan.isHeldBy(catalogue.CheckProtection), firstOpened(t, before, after, keys)
+		held := plan.isHeldBy(catalogue.CheckProtection)
+		opened := cmp.Or(firstOpened(t, before, after, keys), firstOpenedByMove(t, before, after, keys))
 		if outcomes[held]++; held != (opened != "") {
 			t.Errorf("seed %d: got %v, but the first request that is let in is %q\n%s\n%s", seed, err, opened, first, second)
 		}
@@ -160,6 +162,19 @@ func firstOpened(t *testing.T, before, after *configs.Service, keys *subscriptio
 		}
 	}
 	return ""
+}
+
+// firstOpenedByMove is firstOpened for each API that has moved, as if it had stayed and were the only one.
+func firstOpenedByMove(t *testing.T, before, after *configs.Service, keys *subscription.Index) (opened string) {
+	for i := range min(len(before.APIs), len(after.APIs)) {
+		was, is := *before, *after
+		was.APIs, is.APIs = before.APIs[i:i+1], slices.Clone(after.APIs[i:i+1])
+		if a, b := &was.APIs[0], &is.APIs[0]; opened == "" && (a.Path != b.Path || !slices.Equal(a.Hosts, b.Hosts)) {
+			b.Path, b.Hosts = a.Path, a.Hosts
+			opened = firstOpened(t, &was, &is, keys)
+		}
+	}
+	return opened
 }
 
 func closedTargets() (out []string) {

@@ -58,6 +58,7 @@ type applyFailure struct {
 	version intent.PlanVersion
 	reason  string
 	invalid bool // true if it does not compile, false if it could not be fetched
+	reopens bool // see errReopens
 	at      time.Time
 }
 
@@ -70,7 +71,9 @@ func (fa *Failures) recordApplyFailure(h planhead.Head, err error) {
 		fa.o.Logger.Info("newest plan not fetched yet", "serial", h.Seq, "error", err)
 		return
 	}
-	before := fa.applyErr.Swap(&applyFailure{version: h.Version(), reason: Reason(err), invalid: wrong, at: time.Now()})
+	before := fa.applyErr.Swap(&applyFailure{
+		version: h.Version(), reason: Reason(err), invalid: wrong, reopens: errors.Is(err, errReopens), at: time.Now(),
+	})
 	if before == nil || before.version != h.Version() || before.reason != Reason(err) {
 		fa.o.Logger.Error("newest plan not applied, keeping previous", "serial", h.Seq, "error", err.Error()+fa.noPlanAdvice())
 		fa.o.Event(catalogue.PlanRefused, "plan", refusedFormat, h.Seq, Reason(err)+fa.noPlanAdvice())
@@ -83,6 +86,12 @@ func (fa *Failures) clearApplyFailure() { fa.applyErr.Store(nil) }
 func (fa *Failures) Refused() bool {
 	f := fa.applyErr.Load()
 	return f != nil && f.invalid
+}
+
+// KeepsProtection reports whether this node refuses the newest plan only because it would let more clients in.
+func (fa *Failures) KeepsProtection() bool {
+	f := fa.applyErr.Load()
+	return f != nil && f.reopens
 }
 
 // compileRetryDelay is how long a node waits before it retries a plan that failed to

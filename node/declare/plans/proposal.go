@@ -24,8 +24,8 @@ type proposal struct {
 	fileHash string         // hash of this node's service document, recorded with the plan; may be empty
 	dismiss  *planhead.Span // superseded plans to dismiss
 
-	urgent    bool // it ends the trial of another plan
-	reapplied bool // see planhead.Head
+	urgent  bool   // it ends the trial of another plan
+	matches string // the recent version with the same document, unless this is a rollback
 
 	change *api.Change // if not nil, it is completed, and the plan is pushed to the other nodes
 }

@@ -1,6 +1,7 @@
 package plans
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -40,9 +41,11 @@ func checkProtection(o *Options, before, g *snapshot.Generation) []safety.Violat
 		return nil
 	}
 	return []safety.Violation{{Rule: catalogue.CheckProtection, Text: fmt.Sprintf(
-		"the plan lets more clients in: %s. If that is intended, set safety.allowOpening: %q in the service document, "+
-			"or use --bypass %s with the command", listOpenings(opened), version, catalogue.CheckProtection)}}
+		"the plan lets more clients in: %s%s%q in the service document, or apply it with --bypass %s",
+		listOpenings(opened), allowOpeningAdvice, version, catalogue.CheckProtection)}}
 }
+
+const allowOpeningAdvice = ". If that is intended, set safety.allowOpening: "
 
 // confirmation returns what advice must add to a command that replaces active with g.
 func confirmation(o *Options, active, g *snapshot.Generation) string {
@@ -52,7 +55,7 @@ func confirmation(o *Options, active, g *snapshot.Generation) string {
 	return ""
 }
 
-// restoreConfirmation returns the confirmation for a superseded plan, once this node has its document.
+// restoreConfirmation says whom restoring or dismissing a superseded plan lets in, once this node has its document.
 func (st *Status) restoreConfirmation(v intent.PlanVersion) string {
 	l := st.o.Publisher.Load()
 	type result struct{ active, text string }
@@ -60,12 +63,15 @@ func (st *Status) restoreConfirmation(v intent.PlanVersion) string {
 		return last.(result).text
 	}
 	kept, err := st.history.Read(v)
-	if err != nil {
+	if err != nil || l == nil {
 		return ""
 	}
 	text := ""
 	if g, err := st.o.Compiler.Compile(kept.Bundle, kept.Source, v, l.GenerationOrNil()); err == nil {
 		text = confirmation(st.o, l.GenerationOrNil(), g)
+		if lost := openings(st.o, g, l.Generation); len(lost) > 0 {
+			text += ". Dismissing it lets more clients in: " + listOpenings(lost)
+		}
 	}
 	st.confirmations.Store(v.Hash, result{planHash(l), text})
 	return text
@@ -78,6 +84,8 @@ func listOpenings(opened []string) string {
 	}
 	return strings.Join(opened, "; ")
 }
+
+var errReopens = errors.New("it supersedes the active plan and lets more clients in")
 
 // checkSuperseding refuses the plan g of another branch if it lacks a protection that the active plan has. Its primary
 // never saw the active plan, so nobody has confirmed that. Dismissing the superseded plan does.
@@ -94,9 +102,9 @@ func (fo *Follower) checkSuperseding(before *snapshot.Live, g *snapshot.Generati
 		return nil
 	}
 	if opened := openings(fo.o, before.Generation, g); len(opened) > 0 {
-		return fmt.Errorf("it supersedes the active plan and lets more clients in: %s. To restore the active plan "+
+		return fmt.Errorf("%w: %s. To restore the active plan "+
 			"on all nodes, run: %s. To accept the other one, run: meridian plan dismiss %s",
-			listOpenings(opened), planstore.RestoreCommand(v), planhead.ShowVersion(v).Text)
+			errReopens, listOpenings(opened), planstore.RestoreCommand(v), planhead.ShowVersion(v).Text)
 	}
 	return nil
 }

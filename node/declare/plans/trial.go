@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -43,8 +44,14 @@ func (ck *checker) checkProposal(ctx context.Context, before *snapshot.Live, g *
 		isOther := func(v safety.Violation) bool { return v.Rule != catalogue.CheckProbes }
 		ck.history.SetSuspect(g.Bundle.Hash, p.whole, slices.DeleteFunc(slices.Clone(held.Dangers), isOther))
 	}
-	if p.reapplied && len(held.Dangers) > 0 {
-		held.Dangers[0].Text += ". The document matches a recent plan. To return to it, run: meridian plan rollback VERSION"
+	if p.rollback { // it has no document to edit
+		for i := range held.Dangers {
+			held.Dangers[i].Text, _, _ = strings.Cut(held.Dangers[i].Text, allowOpeningAdvice)
+		}
+	}
+	if p.matches != "" && len(held.Dangers) > 0 && !held.isHeldBy(catalogue.CheckProtection) {
+		held.Dangers[0].Text += ". The document matches a recent plan. To return to it, run: meridian plan rollback " +
+			p.matches + " --reason WHY"
 	}
 	if len(held.Dangers)+len(held.Rejections) > 0 {
 		return held, nil

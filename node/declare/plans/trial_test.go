@@ -160,7 +160,7 @@ func TestPreviousDocumentIsNoUndoHoursLater(t *testing.T) {
 		n = startNode(t, n.dir, withAPI("new.test"), withTrials)
 		holdEveryPlan(n.o)
 		_, err := n.put(t, "stale.test")
-		wantError(t, err, api.Conflict, "meridian plan rollback VERSION")
+		wantError(t, err, api.Conflict, "meridian plan rollback 1.1.")
 		if _, err := n.Editor.RollbackPlan(t.Context(), "1", terms()); err != nil {
 			t.Error(err)
 		}

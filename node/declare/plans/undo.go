@@ -32,8 +32,11 @@ func checkAccess(active, next *configs.Bundle, o changeRequest) error {
 // allowUndo lets a rollback to a recent plan skip the checks that protect traffic. g is the compiled proposal.
 func (ck *checker) allowUndo(p *proposal, g *snapshot.Generation) {
 	stack, _ := planstore.NewUndoStack(ck.history.Entries())
-	recent := p.whole && stack.Find(planstore.DocumentID(g.Bundle), time.Now()) >= 0
-	p.reapplied = recent && !p.rollback
+	at := stack.Find(planstore.DocumentID(g.Bundle), time.Now())
+	recent := p.whole && at >= 0
+	if p.matches = ""; recent && !p.rollback {
+		p.matches = planhead.ShowVersion(stack[at].Version()).Text
+	}
 	for _, check := range catalogue.Checks() {
 		if recent && p.rollback && check.Traffic {
 			p.bypass = append(slices.Clip(p.bypass), check.Name)

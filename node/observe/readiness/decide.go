@@ -53,6 +53,7 @@ type node struct {
 
 	plan     intent.PlanVersion
 	refused  bool // it is this node, and has failed to apply a newer plan
+	protects bool // the same, but relaying to the other nodes would let more clients in
 	outdated bool // a newer plan exists, and the node has had enough time to apply it
 	missing  []Need
 	starting bool // its gateway has not served since the node started

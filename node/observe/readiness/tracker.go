@@ -37,10 +37,11 @@ type Options struct {
 	Registry members.View
 	Live     func() *snapshot.Live // returns nil if there is no plan yet
 
-	Missing     func(*snapshot.Live) []Need // lists what this node lacks; its argument may be nil
-	NewestPlan  func() intent.PlanVersion   // returns the newest plan that a primary has announced
-	PlanRefused func() bool                 // reports whether this node has failed to apply the newest plan
-	Changed     func()                      // called when a node starts or stops standing aside
+	Missing         func(*snapshot.Live) []Need // lists what this node lacks; its argument may be nil
+	NewestPlan      func() intent.PlanVersion   // returns the newest plan that a primary has announced
+	PlanRefused     func() bool                 // reports whether this node has failed to apply the newest plan
+	KeepsProtection func() bool                 // reports whether the refused plan would let more clients in; may be nil
+	Changed         func()                      // called when a node starts or stops standing aside
 
 	Event  func(kind, subject, format string, args ...any)
 	Logger *slog.Logger
@@ -125,6 +126,7 @@ func (t *Tracker) observe(now time.Time) observation {
 	l, others, reports, gossip := t.o.Live(), t.o.Registry.Others(), t.o.Registry.Reports(), t.o.Registry.Gossip()
 	o := observation{now: now, grace: minGrace + 10*members.BatchInterval(len(others)+1), self: describe(t.o.Self, l)}
 	o.self.seen, o.self.refused, o.self.missing = now, t.o.PlanRefused(), t.missing(l)
+	o.self.protects = t.o.KeepsProtection != nil && t.o.KeepsProtection()
 	if l != nil {
 		o.self.plan, o.self.inactive = l.Version, l.LeavesOut(o.self.location)
 	}
