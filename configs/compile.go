@@ -118,6 +118,7 @@ func (c *compiler) compileParts() {
 	profiles.suggestSingleActive()
 	monitors.activationRules()
 	monitors.compile()
+	hosts.mentionCheckedHosts()
 	hosts.hostHeaders()
 	hosts.certificates()
 	(&notificationCompiler{c, secrets, locations}).compile()

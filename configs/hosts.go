@@ -3,6 +3,7 @@ package configs
 import (
 	"iter"
 	"net/netip"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -230,6 +231,15 @@ func (c *hostCompiler) mentionedNames() map[string]bool {
 		}
 	}
 	return out
+}
+
+// mentionCheckedHosts publishes the names that health checks ask the gateways for.
+func (c *hostCompiler) mentionCheckedHosts() {
+	for i := range c.out.Monitors {
+		if check := &c.out.Monitors[i].Check; check.Gateway && check.Host != "" {
+			c.out.hostIndex.mentioned[lower((&url.URL{Host: check.Host}).Hostname())] = true
+		}
+	}
 }
 
 // profileAnswering returns the profile whose own name or wildcard matches a DNS name.

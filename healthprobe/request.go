@@ -1,8 +1,11 @@
 package healthprobe
 
 import (
+	"cmp"
 	"net/http"
 	"net/url"
+	"slices"
+	"strings"
 )
 
 // defaultAgent is the User-Agent of probes.
@@ -13,15 +16,14 @@ const defaultAgent = "Meridian"
 type Request struct {
 	Method, Host, URI string
 
-	marked                bool // has headerProbe
-	cookie, authorization bool
+	agent       string // the User-Agent, if it lacks headerProbe
+	marked      bool   // has headerProbe
+	credentials string // the names of the headers that may identify a user
 }
 
 // RequestOf describes a request that a gateway has received. ok is false if it cannot be a probe.
 func RequestOf(r *http.Request) (_ Request, ok bool) {
-	fromProber := r.Header[headerProbe] != nil || r.UserAgent() == defaultAgent
-	hasBody := r.ContentLength != 0 && r.Method != http.MethodPost
-	if !fromProber || hasBody || r.Header["Upgrade"] != nil {
+	if r.ContentLength != 0 && r.Method != http.MethodPost || r.Header["Upgrade"] != nil {
 		return Request{}, false
 	}
 	return describeRequest(r.Method, r.Host, r.URL, r.Header), true
@@ -38,15 +40,27 @@ func (t Target) Requests() (out []Request) {
 			method = http.MethodHead
 		}
 		if u, err := url.ParseRequestURI(path); err == nil { // other protocols have no path
-			out = append(out, describeRequest(method, part.hostHeader(), u, c.header()))
+			h := c.header()
+			h.Set("User-Agent", cmp.Or(h.Get("User-Agent"), defaultAgent))
+			out = append(out, describeRequest(method, part.hostHeader(), u, h))
 		}
 	}
 	return out
 }
 
 func describeRequest(method, host string, u *url.URL, h http.Header) Request {
-	return Request{
-		Method: method, Host: hostOnly(host), URI: u.RequestURI(),
-		marked: h[headerProbe] != nil, cookie: h["Cookie"] != nil, authorization: h["Authorization"] != nil,
+	out := Request{Method: method, Host: strings.ToLower(hostOnly(host)), URI: u.RequestURI(), marked: h[headerProbe] != nil}
+	if !out.marked {
+		out.agent = h.Get("User-Agent")
 	}
+	var names []string
+	for name := range h {
+		mentions := func(word string) bool { return strings.Contains(name, word) }
+		if slices.ContainsFunc([]string{"Auth", "Cookie", "Key", "key", "Token", "Session"}, mentions) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	out.credentials = strings.Join(names, " ")
+	return out
 }

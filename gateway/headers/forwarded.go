@@ -53,7 +53,7 @@ func ParseProxyChain(
 	h := r.Header
 	o := &ProxyChain{Client: from, Scheme: scheme, Host: r.Host}
 	sets := func(name string) bool { return slices.Contains(listed, name) }
-	skipped := 0
+	skipped, stated := 0, "" // stated is the scheme in Forwarded
 	if list := h["X-Forwarded-For"]; len(list) > 0 && (sets("X-Forwarded-For") || !sets("Forwarded")) {
 		skipped = o.findClient(lastElements(list), trusted, parseHop)
 	} else if elements := forwardedElements(h["Forwarded"]); len(elements) > 0 {
@@ -62,13 +62,15 @@ func ParseProxyChain(
 		})
 		first := elements[max(0, len(elements)-1-skipped)]
 		if sets("Forwarded") || sets("X-Forwarded-Proto") {
-			o.Scheme = schemeOf([]string{forwardedParam(first, "proto")}, 0, o.Scheme)
+			stated = forwardedParam(first, "proto")
 		}
 		if sets("Forwarded") {
 			o.setHost(forwardedParam(first, "host"))
 		}
 	}
-	if sets("X-Forwarded-Proto") {
+	if stated != "" {
+		o.Scheme = schemeOf([]string{stated}, 0, o.Scheme)
+	} else if sets("X-Forwarded-Proto") {
 		o.Scheme = schemeOf(lastElements(h["X-Forwarded-Proto"]), skipped, o.Scheme)
 	}
 	if host := h["X-Forwarded-Host"]; len(host) == 1 && sets("X-Forwarded-Host") {

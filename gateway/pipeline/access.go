@@ -35,7 +35,6 @@ type Product struct {
 
 // keyCheck is the Access of an API, ready to serve.
 type keyCheck struct {
-	header   string // in canonical form
 	products []*product
 	byName   map[string]*product // in lower case
 	open     *product            // nil if the API is not in an open product
@@ -53,10 +52,11 @@ type product struct {
 // setAccess prepares the key check of an API.
 func (a *api) setAccess(c *Access) {
 	a.about.KeyNames = expr.KeyParameterNames{Header: cmp.Or(c.KeyHeader, subscription.DefaultHeader), Query: cmp.Or(c.KeyQuery, subscription.DefaultQuery)}
+	a.keyHeader = http.CanonicalHeaderKey(a.about.KeyNames.Header)
 	if !c.ChecksKeys() {
 		return
 	}
-	a.keys = &keyCheck{header: http.CanonicalHeaderKey(a.about.KeyNames.Header), byName: map[string]*product{}}
+	a.keys = &keyCheck{byName: map[string]*product{}}
 	for _, one := range c.Products {
 		p := &product{Product: one}
 		a.keys.products, a.keys.byName[lower(p.ID)] = append(a.keys.products, p), p
@@ -157,7 +157,7 @@ func (m *match) admits(scope subscription.Scope) (ok bool) {
 
 // identify sets x.consumer if the request has a key that is valid for its API.
 func (x *exchange) identify() (d denial, ok bool) {
-	key := policy.SubscriptionKey(x.in, x.api.keys.header, x.api.about.KeyNames.Query)
+	key := policy.SubscriptionKey(x.in, x.api.keyHeader, x.api.about.KeyNames.Query)
 	if key == "" {
 		return denial{missing: true, why: "the request has no subscription key"}, false
 	}
@@ -220,9 +220,6 @@ func (x *exchange) runChecked() (resp *http.Response, err error) {
 				x.rec.KeyName = "primary"
 			}
 		}
-		if x.program().Plain() { // otherwise policies may read the key, and host.forward removes it
-			x.in = x.withoutKeys(x.in, policy.KeySet{})
-		}
 		resp, err = x.run()
 	} else {
 		x.rec.Subscription, x.rec.KeyError = d.subscription, d.why
@@ -241,13 +238,13 @@ func (x *exchange) runChecked() (resp *http.Response, err error) {
 // withoutKeys returns r without the subscription keys in the API's key header and query parameter, except
 // where a policy has set them. It does not change r, because another gateway needs the key after a relay.
 func (x *exchange) withoutKeys(r *http.Request, set policy.KeySet) *http.Request {
-	if x.api == nil || x.api.keys == nil {
+	if x.api == nil {
 		return r
 	}
-	out := *r
-	if name := x.api.keys.header; !set.Header && slices.ContainsFunc(r.Header[name], x.isKey) {
-		out.Header = maps.Clone(r.Header)
-		delete(out.Header, name)
+	if name := x.api.keyHeader; !set.Header && slices.ContainsFunc(r.Header[name], x.isKey) {
+		r = new(*r)
+		r.Header = maps.Clone(r.Header)
+		delete(r.Header, name)
 	}
 	hasKey := func(query string) bool {
 		for key := range subscription.InQuery(query, x.api.about.KeyNames.Query) {
@@ -258,10 +255,11 @@ func (x *exchange) withoutKeys(r *http.Request, set policy.KeySet) *http.Request
 		return false
 	}
 	if !set.Query && hasKey(r.URL.RawQuery) {
-		out.URL = new(*r.URL)
-		out.URL.RawQuery = strings.Join(slices.DeleteFunc(strings.Split(r.URL.RawQuery, "&"), hasKey), "&")
+		r = new(*r)
+		r.URL = new(*r.URL)
+		r.URL.RawQuery = strings.Join(slices.DeleteFunc(strings.Split(r.URL.RawQuery, "&"), hasKey), "&")
 	}
-	return &out
+	return r
 }
 
 // isKey reports whether a value is the key of any subscription.

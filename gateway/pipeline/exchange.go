@@ -3,6 +3,7 @@ package pipeline
 import (
 	"context"
 	"errors"
+	"maps"
 	"net/http"
 	"net/url"
 	"strings"
@@ -19,6 +20,8 @@ type exchange struct {
 	in  *http.Request
 	rec *record.Record
 	match
+
+	clientHost string // the Host header of the client if a backend may receive it
 }
 
 // serve returns the response to the request.
@@ -31,6 +34,7 @@ func (x *exchange) serve() (*http.Response, error) {
 	if no != nil {
 		return nil, x.p.refused(x.in, no)
 	}
+	x.checkHost()
 	if policy.Asked(x.in) != "" {
 		for _, meant := range x.preflight(x.p.o.Arrival(x.in.Context()).Scheme) {
 			if resp, handled, err := meant.advise(); handled {
@@ -43,7 +47,7 @@ func (x *exchange) serve() (*http.Response, error) {
 		return x.unmatched()
 	case !claimed: // forwarded to gateway.backend
 		call := &backend.Call{}
-		if x.clientHost(x.in.Host) == "" {
+		if x.clientHost == "" {
 			call.Rewrite, call.Path, call.RawPath = true, x.in.URL.Path, x.in.URL.RawPath
 		}
 		return x.ask(x.g.unclaimed, call)
@@ -70,8 +74,9 @@ func (x *exchange) run() (*http.Response, error) {
 	if x.api.target == nil {
 		return nil, x.p.refused(x.in, refuseTargetless())
 	}
+	x.in = x.withoutKeys(x.in, policy.KeySet{})
 	call := x.p.calls.Get()
-	call.Rewrite, call.ClientHost = true, x.clientHost(x.in.Host)
+	call.Rewrite, call.ClientHost = true, x.clientHost
 	call.Path, call.RawPath = x.restOfPath()
 	resp, err := x.ask(x.api.target, call)
 	*call = backend.Call{}
@@ -79,13 +84,19 @@ func (x *exchange) run() (*http.Response, error) {
 	return resp, err
 }
 
-// clientHost returns the Host header of the client if a backend may receive it, and otherwise "".
-func (x *exchange) clientHost(host string) string {
+// checkHost sets x.clientHost. It also removes an unpublished host from the forwarding headers, because some
+// backends choose their site by those.
+func (x *exchange) checkHost() {
+	host, publishes := x.in.Host, x.g.config.Publishes
 	isAccepted := x.api != nil && (x.api.config.ForwardsAnyHost || len(x.api.config.Hosts) > 0)
-	if publishes := x.g.config.Publishes; isAccepted || publishes == nil || publishes(hostOf(host)) {
-		return host
+	if isAccepted || publishes == nil || publishes(hostOf(host)) {
+		x.clientHost = host
+	} else if x.in.Header.Get("X-Forwarded-Host") == host { // any other value is from a trusted proxy
+		x.in = new(*x.in)
+		x.in.Header = maps.Clone(x.in.Header)
+		delete(x.in.Header, "X-Forwarded-Host")
+		x.in.Header.Set("Forwarded", strings.ReplaceAll(x.in.Header.Get("Forwarded"), `;host="`+host+`"`, ""))
 	}
-	return ""
 }
 
 // named records the API and operation of the request.
@@ -209,7 +220,7 @@ func (x *exchange) preflight(scheme string) []exchange {
 	}
 	meant := *x.in
 	meant.Method = method
-	y := &exchange{p: x.p, g: x.g, in: x.in, rec: x.rec}
+	y := &exchange{p: x.p, g: x.g, in: x.in, rec: x.rec, clientHost: x.clientHost}
 	if claimed, no := x.g.claim(&y.match, &meant); !claimed || no != nil || !y.answersOver(x.in, scheme) {
 		return nil
 	}

@@ -84,6 +84,7 @@ func (e *explaining) explain() Explanation {
 	if no != nil {
 		return explainRefusal(e.out, no)
 	}
+	e.checkHost()
 	for _, meant := range e.preflight(e.arrival.Scheme) {
 		trial := *e
 		trial.exchange = meant
@@ -97,7 +98,7 @@ func (e *explaining) explain() Explanation {
 	if !claimed || !e.answersOver(e.in, e.arrival.Scheme) {
 		if e.api == nil && e.g.unclaimed != nil {
 			out := *e.in
-			out.Host = e.clientHost(out.Host)
+			out.Host = e.clientHost
 			return e.answer(e.send(e.g.unclaimed, &out))
 		}
 		return e.unmatched()
@@ -178,7 +179,7 @@ func (e *explaining) send(t *backend.Target, r *http.Request) error {
 		Query: e.g.maskKeys(r.URL.RawQuery), Explanation: t.ExplainRequest(r, e.arrival.Client, e.now),
 	}
 	if f.Host == "" && f.KeepsHost {
-		f.Host = e.clientHost(e.in.Host)
+		f.Host = e.clientHost
 	}
 	if rec := record.Of(r.Context()); len(e.out.Forwards) == 0 && (f.URL == "" || t.OffersRelay(rec, e.now)) {
 		e.out.Failover = e.demand().canServe(rec.Restriction, t)

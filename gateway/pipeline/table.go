@@ -29,6 +29,7 @@ type api struct {
 	target     *backend.Target // nil: policies must set the backend
 	serviceURL *url.URL        // URL of target; nil for a pool or without a target
 	keys       *keyCheck       // nil if the API ignores subscription keys
+	keyHeader  string          // in canonical form
 	counts     *counts
 	operations []*operation
 	used       resultFlags

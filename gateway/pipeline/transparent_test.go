@@ -142,7 +142,9 @@ func TestMalformedHostsSelectTheirOwnAPI(t *testing.T) {
 
 func TestUnpublishedHost(t *testing.T) {
 	s := newStage(t)
-	s.backend("b", func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, r.Host, r.URL) }, func(b *backend.Backend) {
+	s.backend("b", func(w http.ResponseWriter, r *http.Request) {
+		fmt.Fprint(w, r.Host, r.Header, r.URL)
+	}, func(b *backend.Backend) {
 		b.HostHeader = backend.HostOfClient
 	})
 	s.config.Default, s.config.Publishes = "b", func(host string) bool { return host == "www.test" }
@@ -155,12 +157,15 @@ func TestUnpublishedHost(t *testing.T) {
 	s.apply()
 	for _, path := range []string{"/plain/a%2Fb?c", "/policy/a%2Fb?c", "/any/a%2Fb?c", "/a%2Fb?c"} {
 		for host, kept := range map[string]bool{"WWW.test:8443": true, "grafana.internal": strings.HasPrefix(path, "/any")} {
-			res, err := s.RoundTrip(httptest.NewRequest(http.MethodGet, "http://"+host+path, nil))
+			r := httptest.NewRequest(http.MethodGet, "http://"+host+path, nil)
+			r.Header = http.Header{"X-Forwarded-Host": {host}, "Forwarded": {`for="192.0.2.1";host="` + host + `";proto=http`}}
+			res, err := s.RoundTrip(r)
 			if err != nil {
 				t.Fatal(err)
 			}
 			got, _ := io.ReadAll(res.Body)
-			if res.Body.Close(); strings.HasPrefix(string(got), host) != kept || !strings.HasSuffix(string(got), "/a%2Fb?c") {
+			mentions := map[bool]int{true: 3}[kept]
+			if res.Body.Close(); strings.Count(string(got), host) != mentions || !strings.HasSuffix(string(got), "/a%2Fb?c") {
 				t.Errorf("%s%s: the backend got %s, want the client's Host: %t", host, path, got, kept)
 			}
 		}

@@ -114,8 +114,8 @@ func (e *entry) setFreshness(rules Rules, sent, received time.Time) {
 			e.lifetime = max(0, expires.Sub(date))
 		}
 	default:
-		if e.statesNoLifetime = true; rules.DefaultTTL > 0 {
-			e.lifetime = age + rules.DefaultTTL
+		if rules.DefaultTTL > 0 {
+			e.statesNoLifetime, e.lifetime = true, age+rules.DefaultTTL
 		}
 	}
 	e.lifetime = min(e.lifetime, age+rules.MaxTTL)

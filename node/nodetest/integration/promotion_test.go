@@ -151,6 +151,12 @@ func TestPromotionReopensNothing(t *testing.T) {
 	if got := us.plan(t).Version; got != lost {
 		t.Errorf("us-1 serves plan %s, want %s", got.Text, lost.Text)
 	}
+	wait(t, "the warning about a dismissal", func() bool {
+		return strings.Contains(statusOf(t, eu.Node, "plan_superseded"), "Dismissing it lets more clients in")
+	})
+	if got := statusOf(t, us.Node, "node_not_ready"); got != "" {
+		t.Errorf("us-1 leaves its clients to eu-1: %s", got)
+	}
 	must[api.Change](t)(eu.Declare.Plans.Editor.DismissPlan(t.Context(), lost.Text, noWait()))
 	wait(t, "us-1 follows after the dismissal", func() bool { return us.plan(t).Version == eu.plan(t).Version })
 }

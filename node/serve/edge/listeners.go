@@ -23,6 +23,7 @@ import (
 	"meridian/gateway/sampling"
 	"meridian/gateway/stats"
 	"meridian/internal/catalogue"
+	"meridian/node/base/members"
 )
 
 // openListeners creates the proxy that serves the TCP and UDP listeners of the plan.
@@ -193,7 +194,12 @@ func (ed *Edge) arriveStream(listener, serverName string, client netip.Addr) l4.
 	}
 	ed.gateway.NoteClient()
 	host := ed.streamHost(listener, serverName)
-	r := ed.gateway.WithActivity(ed.opts.Router.Arrive(host, client), host)
+	r := ed.opts.Router.Arrive(host, client)
+	isSender := func(n members.Registration) bool { return n.ContactAddress() == client }
+	if r.Outside() && slices.ContainsFunc(ed.opts.Peers.Registered(), isSender) { // a health check tests this location
+		r = ed.opts.Router.Arrive(host, netip.IPv4Unspecified())
+	}
+	r = ed.gateway.WithActivity(r, host)
 	if r.Reason.Late() {
 		ed.gateway.ArrivedLate(r, client)
 	}

@@ -8,8 +8,8 @@ import (
 	"meridian/routing"
 )
 
-// healthCheck identifies the request of a health check. The profile replaces the host, which a
-// load balancer may have rewritten.
+// healthCheck identifies the request of a health check. The profile replaces a host that the plan does
+// not name, because a load balancer may have rewritten it.
 type healthCheck struct {
 	healthprobe.Request
 	profile routing.ProfileID
@@ -25,7 +25,7 @@ func healthChecksOf(s *configs.Service) map[healthCheck]bool {
 	all := map[healthCheck]bool{}
 	for i := range s.Monitors {
 		for _, r := range s.Monitors[i].Requests() {
-			all[healthCheckOf(s, r)] = true
+			all[healthCheck{Request: r}], all[healthCheckOf(s, r)] = true, true
 		}
 	}
 	return all
@@ -34,5 +34,6 @@ func healthChecksOf(s *configs.Service) map[healthCheck]bool {
 // IsHealthCheck reports whether a request is one that a health check of the plan sends.
 func (g *Generation) IsHealthCheck(r *http.Request) bool {
 	probe, ok := healthprobe.RequestOf(r)
-	return ok && g.Index.healthChecks()[healthCheckOf(g.Service, probe)]
+	all := g.Index.healthChecks()
+	return ok && (all[healthCheck{Request: probe}] || !g.Service.Publishes(probe.Host) && all[healthCheckOf(g.Service, probe)])
 }
