@@ -95,7 +95,7 @@ func terraformLifecycle(t *testing.T, home string) {
 	harness.AwaitAnswer(t, harness.StartTime, us.At(), "AAAA host2.gtm.test", "2001:db8::1", "2001:db8::2")
 	harness.AwaitAnswer(t, harness.StartTime, us.At(), "A app1.gtm.test", us.Address.String())
 
-	w.fails(tofuDestroy+" -target=meridian_location.lab", "plan held", "liveLocation", "bypass")
+	w.fails(tofuDestroy+" -target=meridian_profile.app[1]", "plan held", "liveTraffic", "bypass")
 	w.configureProvider(`bypass = ["liveLocation", "liveTraffic"]`)
 	w.succeeds(tofuDestroy, "50 destroyed")
 	for kind, want := range map[string]int{"profile": 1, "location": 3, "recordSet": 0} {

@@ -86,7 +86,9 @@ func TestInsider(t *testing.T) {
 		return slices.Equal(r.Answers(), []string{c.Regions[1].Address.String()})
 	})
 	down := "down"
-	terms := api.ChangeOptions{Reason: "evil", Wait: api.WaitNone, Timeout: time.Second, Bypass: []string{"relay", "degraded", "minEnabledLocations", "emptyAnswer", "maxShiftPerMinute"}}
+	terms := api.ChangeOptions{Reason: "evil", Wait: api.WaitNone, Timeout: time.Second, Bypass: []string{
+		"relay", "degraded", "minEnabledLocations", "emptyAnswer", "maxShiftPerMinute", "majority",
+	}}
 	for _, order := range []struct {
 		name string
 		do   func() error

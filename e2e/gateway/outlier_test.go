@@ -34,7 +34,7 @@ func TestPoolOutliers(t *testing.T) {
 		{"all fail", 2, 2, false},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			t.Parallel()
+			harness.Parallel(t)
 			s := startPoolSites(t, tt.members, tt.bad, tt.hang)
 			working := func() (bool, string) { return s.load(t, 0, 1) <= 2, "more than 2 of 50 requests fail" }
 			hosttest.Eventually(t, harness.ConvergeTime, "working gateways", working)

@@ -24,5 +24,8 @@ for document in "$expected"/plans/*/service.json; do
   differs "0.1.0 0.2.0 0.3.0 0.4.0 0.5.0 0.6.0" "${document#"$expected"/}" jq -S -f "$here/migrated.jq"
 done
 
+# One member of the sticky pool is an admin API on loopback, which now asks for credentials.
+differs "0.1.0 0.2.0 0.3.0 0.4.0 0.5.0 0.6.0" sessions.txt sed 's/^404 /401 /'
+
 # upgrade.sh edits the file of the node alone, which becomes its next plan.
 differs "0.4.0 0.5.0 0.6.0" includes.txt sed 's/"1.2.1bd28fe17fae"/"1.3.7de9e5054c3a"/'
