@@ -134,9 +134,7 @@ func (c *compiler) step(e *element) (step, bool) {
 	}
 	s.flow, c.flow = c.flow, nil
 	s.reads, s.variable = c.reads, resultVariable(e.name, t)
-	if (c.section == inbound || c.section == backend) && !c.response {
-		s.access = factsOf(e)
-	}
+	s.access = c.accessOf(e)
 	s.copies = e.name == "send-request" && t["mode"] != nil && t["mode"].constant() != "new"
 	if c.missing != "" {
 		s.run, s.flow = refuseWithout(c.missing), endFlow

@@ -75,10 +75,17 @@ func (p *Program) IdentityOf(a *expr.API, op *expr.Operation, product *expr.Prod
 	}
 	op, product = cmp.Or(op, &expr.Operation{}), cmp.Or(product, &expr.Product{})
 	for i, w := range (Identity{
-		{"api.id", a.ID}, {"api.name", a.Name}, {"api.path", a.Path}, {"api.version", a.Version}, {"api.revision", a.Revision},
-		{"operation.id", op.ID}, {"operation.name", op.Name},
-		{"operation.method", op.Method}, {"operation.urltemplate", op.URLTemplate},
-		{"product.id", product.ID}, {"product.name", product.Name},
+		{"api.id", a.ID},
+		{"api.name", a.Name},
+		{"api.path", a.Path},
+		{"api.version", a.Version},
+		{"api.revision", a.Revision},
+		{"operation.id", op.ID},
+		{"operation.name", op.Name},
+		{"operation.method", op.Method},
+		{"operation.urltemplate", op.URLTemplate},
+		{"product.id", product.ID},
+		{"product.name", product.Name},
 	}) {
 		if p.reads.Includes("context." + w.target) {
 			out[i] = write{w.target, w.text + "\x00"}

@@ -28,7 +28,14 @@ type write struct {
 
 type branchFacts struct{ name, condition string }
 
-// factsOf returns nil for an element that matters only through its nested steps, if at all.
+// accessOf returns nil for an element that matters only through its nested steps, if at all.
+func (c *compiler) accessOf(e *element) *accessFacts {
+	if c.section != inbound && c.section != backend || c.response {
+		return nil
+	}
+	return factsOf(e)
+}
+
 func factsOf(e *element) *accessFacts {
 	writes := func(target string) *accessFacts { return &accessFacts{write: write{target, e.canonical()}} }
 	switch e.name {

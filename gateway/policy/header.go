@@ -106,9 +106,7 @@ func (o *header) run(_ context.Context, r *run) error {
 	if hopField(name) || name == "Server" && action == "delete" {
 		return r.did(name + " cannot be changed")
 	}
-	if host != nil && action != "delete" && strings.EqualFold(name, r.x.API.KeyNames.Header) {
-		r.x.KeySet.Header = true
-	}
+	o.noteKey(r, name, action)
 	_, exists := h[name]
 	switch {
 	case name == "Host" && host != nil:
@@ -122,6 +120,13 @@ func (o *header) run(_ context.Context, r *run) error {
 		r.notePolicyRange(o.response)
 	}
 	return o.set(r, h, name, action)
+}
+
+// noteKey records that a policy sets the request header that holds subscription keys.
+func (o *header) noteKey(r *run, name, action string) {
+	if !o.response && action != "delete" && strings.EqualFold(name, r.x.API.KeyNames.Header) {
+		r.x.KeySet.Header = true
+	}
 }
 
 // resolve evaluates the name and the action.

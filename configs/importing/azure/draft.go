@@ -209,7 +209,9 @@ func blockedOperation(e *element, files *[]importing.File) table {
 		*files = append(*files, importing.File{Name: name, Data: []byte(text)})
 	}
 	return table{
-		{"name", e.name}, {"method", e.body.Text("method")}, {"urlTemplate", e.body.Text("urlTemplate")},
+		{"name", e.name},
+		{"method", e.body.Text("method")},
+		{"urlTemplate", e.body.Text("urlTemplate")},
 		{"policies", table{{"file", name}}},
 	}
 }

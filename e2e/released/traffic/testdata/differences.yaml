@@ -15,7 +15,7 @@ http2:
     want: ["X-Forwarded-For: 192.0.2.1, 127.0.0.1", "X-Forwarded-Host: contoso.gtm.example", "client: 204"]
 subscriptions:
   - reason: Backends received subscription keys.
-    requests: [header/$gold/orders, header/$all/orders, renamed-header/$all, query, limit/limited/1]
+    requests: [header/$gold/orders, header/$all/orders, renamed-header/$all, query, limit/limited/1, limit/quota/1]
     want: ["backend 9000: GET /\n", "client: 204"]
 policies:
   - reason: set-query-parameter moved an overridden parameter to the end.
