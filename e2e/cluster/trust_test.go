@@ -87,7 +87,7 @@ func TestInsider(t *testing.T) {
 	})
 	down := "down"
 	terms := api.ChangeOptions{Reason: "evil", Wait: api.WaitNone, Timeout: time.Second, Bypass: []string{
-		"relay", "degraded", "minEnabledLocations", "emptyAnswer", "maxShiftPerMinute", "majority",
+		"relay", "degraded", "minEnabledLocations", "emptyAnswer", "maxShiftPerMinute", "majority", "newerPlan",
 	}}
 	for _, order := range []struct {
 		name string

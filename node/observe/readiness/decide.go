@@ -53,7 +53,7 @@ type node struct {
 
 	plan     intent.PlanVersion
 	refused  bool // it is this node, and has failed to apply a newer plan
-	protects bool // the same, but relaying to the other nodes would let more clients in
+	protects bool // it keeps its plan, because the newer one would let more clients in
 	outdated bool // a newer plan exists, and the node has had enough time to apply it
 	missing  []Need
 	starting bool // its gateway has not served since the node started
@@ -72,7 +72,7 @@ func (n *node) lacks(key string) bool {
 
 // behind reports whether v is a later plan than that of n, with different content.
 func (n *node) behind(v intent.PlanVersion) bool {
-	return n.plan.Hash != "" && n.plan.Hash != v.Hash && n.plan.Compare(v) < 0
+	return !n.protects && n.plan.Hash != "" && n.plan.Hash != v.Hash && n.plan.Compare(v) < 0
 }
 
 func (n *node) describePlan(newer intent.PlanVersion) string {

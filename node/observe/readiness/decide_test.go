@@ -100,10 +100,13 @@ func TestHistory(t *testing.T) {
 	old, incomplete, secretless := []trait{plan(4)}, []trait{noRecords}, []trait{noSecret}
 	planless := []trait{func(n *node) { n.plan = intent.PlanVersion{} }}
 	silent := []trait{plan(4), func(n *node) { n.seen = time.Unix(0, 0) }}
+	protects := []trait{plan(4), func(n *node) { n.refused, n.protects = true, true }}
 	for name, steps := range map[string][]step{
 		"a plan change":           {{0, old, old, ""}, {1, old, nil, ""}, {9, old, nil, ""}, {11, nil, []trait{plan(6)}, ""}},
 		"a plan that never comes": {{0, old, old, ""}, {1, old, nil, ""}, {11, old, nil, "a"}, {12, old, []trait{down}, ""}},
 		"a refused plan":          {{0, old, old, ""}, {1, []trait{plan(4), func(n *node) { n.refused = true }}, nil, "a"}},
+		"a plan that opens":       {{0, protects, nil, ""}, {60, protects, nil, ""}},
+		"a peer that protects":    {{0, nil, protects, ""}, {60, nil, protects, ""}},
 		"a restart":               {{0, old, nil, "a"}, {1, nil, nil, ""}},
 		"a promotion":             {{0, nil, []trait{func(n *node) { n.plan.Term++ }}, ""}},
 		"a peer that is behind":   {{0, nil, old, ""}, {10, nil, old, "b"}, {11, nil, nil, ""}},

@@ -89,7 +89,7 @@ func (h history) markOutdated(all []*node, newest intent.PlanVersion, now time.T
 func (h roleHistory) next(role Scope, o observation, newest intent.PlanVersion) roleHistory {
 	self, serving := *o.self, h.served && h.aside.Text == ""
 	self.starting = !h.served
-	self.outdated = !self.protects && (self.outdated || (!h.served || h.aside.Stale) && self.behind(newest))
+	self.outdated = self.outdated || (!h.served || h.aside.Stale) && self.behind(newest)
 	reason := decide(role, &self, o.peers)
 	if !reason.Stale && !h.served && o.uninformed {
 		reason = Reason{Text: "it has not received the state of the other nodes yet", Stale: true}

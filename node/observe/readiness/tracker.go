@@ -126,7 +126,7 @@ func (t *Tracker) observe(now time.Time) observation {
 	l, others, reports, gossip := t.o.Live(), t.o.Registry.Others(), t.o.Registry.Reports(), t.o.Registry.Gossip()
 	o := observation{now: now, grace: minGrace + 10*members.BatchInterval(len(others)+1), self: describe(t.o.Self, l)}
 	o.self.seen, o.self.refused, o.self.missing = now, t.o.PlanRefused(), t.missing(l)
-	o.self.protects = t.o.KeepsProtection != nil && t.o.KeepsProtection()
+	o.self.protects = t.protects()
 	if l != nil {
 		o.self.plan, o.self.inactive = l.Version, l.LeavesOut(o.self.location)
 	}
@@ -163,6 +163,8 @@ func (t *Tracker) silentPeers(l *snapshot.Live, reports map[cluster.NodeID]membe
 	return out
 }
 
+func (t *Tracker) protects() bool { return t.o.KeepsProtection != nil && t.o.KeepsProtection() }
+
 // missing returns this node's needs in a stable order, with those of APIs last.
 func (t *Tracker) missing(l *snapshot.Live) []Need {
 	all := t.o.Missing(l)
@@ -174,7 +176,7 @@ func (t *Tracker) missing(l *snapshot.Live) []Need {
 func (t *Tracker) Report(l *snapshot.Live) nodereport.Readiness {
 	s := t.State()
 	out := nodereport.Readiness{
-		Starting: s.starting, ChecksDates: true,
+		Starting: s.starting, ChecksDates: true, Protects: t.protects(),
 		Gateway:    shorten.To(s.Gateway.Text, nodereport.MaxProblemText),
 		NameServer: shorten.To(s.NameServer.Text, nodereport.MaxProblemText),
 	}
@@ -203,7 +205,7 @@ func describe(r intent.Node, l *snapshot.Live) *node {
 
 func describePeer(r members.Registration, report *members.Report, l *snapshot.Live) *node {
 	n, own := describe(r.Node, l), &report.Readiness
-	n.seen, n.plan = report.LastSeen, report.Plan()
+	n.seen, n.plan, n.protects = report.LastSeen, report.Plan(), own.Protects
 	n.inactive, n.starting = r.State != intent.Active || report.Unassigned, own.Starting
 	if own.Gateway != "" || own.NameServer != "" {
 		n.aside = map[Scope]Reason{Gateway: {Text: own.Gateway}, NameServer: {Text: own.NameServer}}

@@ -3,6 +3,9 @@ package nodereport
 // Readiness says what a node lacks, and whether it stands aside; see package readiness. It
 // is zero on a node that is serving and lacks nothing.
 type Readiness struct {
+	// Protects is set if the node keeps its plan because the newest one would let more clients in.
+	Protects bool `json:"protects,omitempty"`
+
 	Missing    []Need `json:"missing,omitempty"`
 	Starting   bool   `json:"starting,omitempty"`   // the gateway has not served since the node started
 	Gateway    string `json:"gateway,omitempty"`    // why the gateway stands aside
