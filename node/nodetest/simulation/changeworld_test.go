@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -192,15 +193,21 @@ func (r *changeRun) forcedChange() {
 	r.allowFailures("the checks are bypassed", anyFailures)
 	r.complete(r.apply(wrong, bypass...), changeLimit)
 	r.pass(oneOf(r.random, 0, 5*time.Second, 30*time.Second))
+	confirmed, confirmation := r.plan, []string(nil)
+	if strings.Contains(wrong.policy, "ip-filter") || strings.Contains(wrong.policy, "401") { // removing it lets clients in
+		confirmed.opens, confirmation = r.planState().Version.Text, []string{catalogue.CheckProtection}
+	}
 	switch r.random.IntN(5) {
 	case 0:
+		r.plan = confirmed
 		r.plan = r.rightPlan()
 		r.complete(r.submit(r.plan), changeLimit)
 	case 1, 2:
 		r.logf("undo with the previous file")
+		r.plan = confirmed
 		r.complete(r.submit(r.plan), undoLimit)
 	default:
-		r.complete(r.rollBack(before), undoLimit)
+		r.complete(r.rollBack(before, confirmation...), undoLimit)
 	}
 	r.expectPlan("an undo or a repair restores service", 10*time.Second)
 	r.restoreFile()

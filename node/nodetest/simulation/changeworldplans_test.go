@@ -26,9 +26,13 @@ type changePlan struct {
 	policy     string // inbound statements
 	revision   int    // gateways send it to the applications, unless it is 0
 	deployment int    // selects the ports of the backends, or the addresses of the targets
+	opens      string // safety.allowOpening
 }
 
 func (p changePlan) bundle() api.Bundle {
+	if p.opens != "" {
+		p.document += fmt.Sprintf("safety: {allowOpening: %q}\n", p.opens)
+	}
 	if p.revision > 0 {
 		p.policy += setHeaderPolicy(changeRevisionHeader, fmt.Sprint(p.revision))
 	}
@@ -210,9 +214,10 @@ func (r *changeRun) apply(p changePlan, bypass ...string) changeCommand {
 	})
 }
 
-func (r *changeRun) rollBack(version string) changeCommand {
+func (r *changeRun) rollBack(version string, bypass ...string) changeCommand {
 	r.logf("rollback to %s", version)
 	return r.command(func(ctx context.Context, n *node.Node, o api.ChangeOptions) (api.Change, error) {
+		o.Bypass = bypass
 		return n.Declare.Plans.Editor.RollbackPlan(ctx, version, o)
 	})
 }
