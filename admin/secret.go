@@ -120,6 +120,9 @@ func (r *routes) addToken(ctx context.Context, o api.TokenOrder, t api.ChangeOpt
 	if len(o.Names) > 0 && api.Role(o.Role) != api.RecordWriter {
 		return api.NewToken{}, api.Errorf(api.Invalid, "names %q cannot be used with the role %s, only with the role %s", o.Names, o.Role, api.RecordWriter)
 	}
+	if len(o.Names) == 0 && api.Role(o.Role) == api.RecordWriter {
+		o.Names = []string{"_acme-challenge.*"}
+	}
 	if len(o.AllowedAddresses) > 0 && len(o.Profiles) == 0 {
 		return api.NewToken{}, api.Errorf(api.Invalid, "allowed addresses apply only to a token that is limited to profiles; add --profile")
 	}

@@ -47,7 +47,7 @@ type Tokens struct {
 type TokenOrder struct {
 	Name   string   `json:"name" minLength:"1" maxLength:"64" pattern:"^[A-Za-z0-9][A-Za-z0-9._-]*$"`
 	Role   string   `json:"role" enum:"viewer,operator,admin,record"`
-	Names  []string `json:"names,omitempty" maxItems:"64" nullable:"false" doc:"For the record role, the names at which the token can set records, including all names below them. An asterisk matches any labels, as in _acme-challenge.*. By default, any name is allowed"`
+	Names  []string `json:"names,omitempty" maxItems:"64" nullable:"false" doc:"For the record role, the names at which the token can set records, including all names below them. An asterisk matches any labels, so * allows all names. The default is _acme-challenge.*"`
 	For    string   `json:"for,omitempty" maxLength:"32" doc:"Lifetime of the token, such as P90D or 2160h. By default, it does not expire"`
 	Reason string   `json:"reason,omitempty" maxLength:"1024"`
 

@@ -46,7 +46,8 @@ func newTokenCreate(a *globalFlags) *cobra.Command {
 	})
 	o.addFlags(cmd)
 	cmd.Flags().StringVar(&body.Role, "role", "viewer", "role of the token: viewer, operator, admin, or record (can only set and delete TXT records)")
-	cmd.Flags().StringSliceVar(&body.Names, "names", nil, "DNS names that a token with the role \"record\" may set, such as _acme-challenge.* or www.example.com; subdomains are included")
+	cmd.Flags().StringSliceVar(&body.Names, "names", nil,
+		"DNS names that a token with the role \"record\" may set, with their subdomains (default: _acme-challenge.*)")
 	cmd.Flags().StringSliceVar(&body.Profiles, "profile", nil, "limit the token to these profiles, and to the APIs, backends and secrets that only they use")
 	cmd.Flags().StringSliceVar(&body.AllowedAddresses, "allow-address", nil, "with --profile, destinations that the token may add: IP, CIDR, NAME, *.SUFFIX, or NAMESPACE/NAME or NAMESPACE/* for Kubernetes, each with an optional :PORT")
 	cmd.Flags().StringVar(&body.For, "for", "", "lifetime of the token, such as 90d (default: no expiry)")
