@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/configs"
 	"meridian/gateway/backend"
 	"meridian/gateway/stats"
 	"meridian/node/state/snapshot"
@@ -75,6 +76,7 @@ type stopCheck struct {
 	hasBackends bool     // the plan has backends in the location, so every gateway has to report
 	unmeasured  bool     // clients reach the location without passing through a Meridian gateway
 	answered    []string // DNS answers that still lead to the location
+	unplaced    []string // backends without a region
 	now         time.Time
 	quietPeriod time.Duration // Options.QuietPeriod
 
@@ -91,6 +93,11 @@ type stopCheck struct {
 func newStopCheck(l *snapshot.Live, name routing.LocationName, reports []gatewayReport, offSince, now time.Time, quietPeriod time.Duration) *stopCheck {
 	c := &stopCheck{location: name, answered: l.StillAnswered(l.Snapshot, name), now: now, quietPeriod: quietPeriod}
 	c.hasBackends = slices.ContainsFunc(l.Service.Backends, func(b backend.Backend) bool { return b.Region == string(name) })
+	for i := range l.Service.Backends {
+		if b := &l.Service.Backends[i]; b.Region == "" {
+			c.unplaced = append(c.unplaced, b.Name)
+		}
+	}
 	if !slices.ContainsFunc(reports, func(r gatewayReport) bool { return r.location == name }) {
 		id, _ := l.Structure.LocationID(name)
 		c.unmeasured = !c.hasBackends || len(l.Snapshot.LocationState(id).Gateways) > 0
@@ -197,7 +204,11 @@ func (c *stopCheck) result() (safe bool, text string) {
 	case len(obstacles) > 0:
 		return false, "not yet safe to stop: " + strings.Join(obstacles, "; ")
 	}
-	return true, fmt.Sprintf("safe to stop: nothing is open, and there has been no traffic for %.0f min", c.quietPeriod.Minutes())
+	text = fmt.Sprintf("safe to stop: nothing is open, and there has been no traffic for %.0f min", c.quietPeriod.Minutes())
+	if len(c.unplaced) > 0 {
+		text += ". Backends without a region were not checked: " + configs.Listed(c.unplaced)
+	}
+	return true, text
 }
 
 // Drained reports whether a disabled location can be removed from the plan: its gateways

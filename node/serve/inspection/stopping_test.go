@@ -24,6 +24,10 @@ func TestSafeToStop(t *testing.T) {
 		want string
 	}{
 		{"idle", func(*stopCheck, *gatewayReport, *gatewayReport) {}, "safe to stop"},
+		{
+			"backends without a region", func(c *stopCheck, _, _ *gatewayReport) { c.unplaced = []string{"db"} },
+			"safe to stop: nothing is open, and there has been no traffic for 10 min. Backends without a region were not checked: db",
+		},
 		{"open at its gateway", func(_ *stopCheck, in, _ *gatewayReport) {
 			in.counts.Activity.Open = api.OpenTraffic{Requests: 2, WebSockets: 1, TCPConnections: 3, UDPSessions: 1}
 		}, notYet + "open at its gateways: 2 requests or streams, 1 WebSocket, 3 TCP connections, 1 UDP session"},
@@ -50,7 +54,7 @@ func TestSafeToStop(t *testing.T) {
 		outside := gatewayReport{node: "us-1", location: "us", counts: &gatewayCounts{Activity: activity{Uptime: time.Hour}}}
 		test.edit(c, &inside, &outside)
 		c.addAll([]gatewayReport{inside, outside}, now.Add(-time.Hour))
-		if safe, text := c.result(); !strings.HasPrefix(text, test.want) || safe != (test.want == "safe to stop") {
+		if safe, text := c.result(); !strings.HasPrefix(text, test.want) || safe != strings.HasPrefix(test.want, "safe to stop") {
 			t.Errorf("%s: got %t, %q; want %q", test.name, safe, text, test.want)
 		}
 	}
