@@ -147,7 +147,8 @@ func (r *policyReader) report(problems policy.Problems) {
 		switch {
 		case r.seen[problem]:
 		case problem.Unsafe:
-			r.refuseUnsafe(problem.File+":"+problem.Path, r.withSource(problem))
+			withoutLines := r.pattern(`:\d+`).ReplaceAllString(problem.Message, "") // an edit may move the policies
+			r.refuseUnsafe(problem.File+":"+problem.Path+withoutLines, r.withSource(problem))
 		default:
 			r.r.AddProblem(r.withSource(problem))
 		}

@@ -169,6 +169,11 @@ func TestProxyVouchesOnlyForListedHeaders(t *testing.T) {
 		{all, "X-Forwarded-Host", "192.0.2.9 http://a.example:"},
 		{all, "Forwarded", "192.0.2.8 https://b.example:"},
 		{http.Header{"Forwarded": {forwarded}}, "", "192.0.2.8 http://www.example:"},
+		{http.Header{"Forwarded": {forwarded}, "X-Forwarded-Proto": {"http"}}, "X-Forwarded-Proto", "192.0.2.8 http://www.example:"},
+		{
+			http.Header{"Forwarded": {"for=192.0.2.8;proto=http"}, "X-Forwarded-Proto": {"https"}},
+			"X-Forwarded-Proto", "192.0.2.8 http://www.example:",
+		},
 	} {
 		r := &http.Request{URL: &url.URL{Scheme: "http"}, Host: "www.example", Header: c.sent.Clone()}
 		proxy := netip.MustParsePrefix("10.0.0.1/32")

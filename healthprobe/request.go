@@ -55,8 +55,8 @@ func describeRequest(method, host string, u *url.URL, h http.Header) Request {
 	}
 	var names []string
 	for name := range h {
-		mentions := func(word string) bool { return strings.Contains(name, word) }
-		if slices.ContainsFunc([]string{"Auth", "Cookie", "Key", "key", "Token", "Session"}, mentions) {
+		isKey := strings.HasSuffix(name, "Subscription-Key") || strings.HasSuffix(name, "Api-Key")
+		if isKey || name == "Cookie" || name == "Authorization" { // load balancers add other secrets
 			names = append(names, name)
 		}
 	}

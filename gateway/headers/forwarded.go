@@ -68,9 +68,9 @@ func ParseProxyChain(
 			o.setHost(forwardedParam(first, "host"))
 		}
 	}
-	if stated != "" {
-		o.Scheme = schemeOf([]string{stated}, 0, o.Scheme)
-	} else if sets("X-Forwarded-Proto") {
+	o.Scheme = schemeOf([]string{stated}, 0, o.Scheme)
+	// If the two headers disagree, one is from the client, and http grants less.
+	if sets("X-Forwarded-Proto") && !strings.EqualFold(stated, "http") {
 		o.Scheme = schemeOf(lastElements(h["X-Forwarded-Proto"]), skipped, o.Scheme)
 	}
 	if host := h["X-Forwarded-Host"]; len(host) == 1 && sets("X-Forwarded-Host") {

@@ -22,6 +22,9 @@ type Guard struct {
 // Range is the strings from From up to, but not including, To.
 type Range struct{ From, To string }
 
+// redirects is the Test of a redirect. Its requests reach no backend, but it may reveal a signed URL.
+const redirects = "redirect"
+
 // afterAll sorts after every address and every text.
 const afterAll = "\xff"
 
@@ -108,7 +111,7 @@ func (p *Program) Guards(route Identity) []Guard {
 
 // inboundGuards returns the guards of the inbound section at a level, including those that it inherits.
 func (p *Program) inboundGuards(level int) []Guard {
-	w := guardWalk{program: p}
+	w := guardWalk{program: p, allowsRedirect: true}
 	w.section(inbound, level, "")
 	return w.guards
 }
@@ -118,7 +121,9 @@ type guardWalk struct {
 	program *Program
 	guards  []Guard
 	writes  []write // of the steps so far
-	sent    bool    // the request may have reached the backend
+
+	allowsRedirect bool // a redirect of all requests makes up for every guard
+	sent           bool // the request may have reached the backend
 }
 
 func (w *guardWalk) section(s section, level int, when string) (refuses bool) {
@@ -173,13 +178,15 @@ func (w *guardWalk) branches(choose *step, s section, level int, when string) {
 
 func (w *guardWalk) add(s *step, when string) (refuses bool) {
 	for _, g := range s.access.guards {
-		if s.access.inBranch && when == "" {
+		if g.Test == redirects && w.allowsRedirect && when == "" {
+			g.Test = ""
+		} else if s.access.inBranch && when == "" {
 			break
 		}
 		if g.Name, g.When = s.describe(), when; w.sent {
 			g.When += "too late for the backend"
 		}
-		if refuses = g.Test == ""; !refuses {
+		if refuses = g.Test == "" || g.Test == redirects; !refuses {
 			g.Test += w.inputsOf(g.Test)
 		}
 		w.guards = append(w.guards, g)

@@ -94,7 +94,7 @@ func responseFacts(e *element) *accessFacts {
 	case status/100 == 4 && status != http.StatusTooManyRequests:
 		return &accessFacts{guards: []Guard{{}}, isGentle: status != http.StatusUnauthorized && status != http.StatusForbidden}
 	case status == http.StatusFound, status == http.StatusSeeOther, status == http.StatusTemporaryRedirect:
-		out = &accessFacts{guards: []Guard{{Test: "redirect"}}, inBranch: true, isGentle: true}
+		out = &accessFacts{guards: []Guard{{Test: redirects}}, inBranch: true, isGentle: true}
 	case !constant && cmp.Or(code, e.attribute("response-variable-name")) != nil:
 		out = &accessFacts{guards: []Guard{{Test: e.canonical()}}, inBranch: true}
 	}

@@ -74,6 +74,7 @@ func TestIsHealthCheck(t *testing.T) {
 		ready + marked + "Cookie: a=b\n":                   false,
 		ready + marked + "Authorization: a\n":              false,
 		ready + marked + "X-Api-Key: a\n":                  false,
+		ready + marked + "X-Origin-Auth: a\n":              true,
 		ready + marked + "Upgrade: websocket\n":            false,
 		ready + marked + "Content-Length: 1\n":             false,
 		strings.Replace(ready, "GET", "POST", 1) + marked:  false,
