@@ -82,6 +82,7 @@ func meridianService(s rig.Setup) string {
 	}
 	return fmt.Sprintf(`name: contoso
 zone: gtm.test
+hostnames: [{name: api.bench.test, dns: cname}]
 nameServers: [{name: ns1.gtm.test, addresses: [127.0.0.1]}]
 locations:
   - {name: West Europe, primary: true, unitCapacity: {requestsPerSecond: 1000000}, gateways: [{name: bench-1, addresses: [127.0.0.1], port: %d}]}
