@@ -29,18 +29,19 @@ type Monitor struct {
 	references references
 	workers    workerPool
 
-	mu         sync.Mutex // guards all below and every watch's judged fields
-	watches    watchSet
-	vantage    vantage
-	congestion congestion
-	notifier   notifier
-	warm       map[TargetID]warmTarget // imported verdicts whose targets are not set yet
-	started    bool
-	closed     bool
-	n          uint64 // rows made
-	assigning  bool   // healthy targets are divided among the nodes; see assign
-	epoch      uint64 // counts freezes
-	lastBeat   time.Time
+	mu          sync.Mutex // guards all below and every watch's judged fields
+	watches     watchSet
+	vantage     vantage
+	congestion  congestion
+	firstProbes firstProbes
+	notifier    notifier
+	warm        map[TargetID]warmTarget // imported verdicts whose targets are not set yet
+	started     bool
+	closed      bool
+	n           uint64 // rows made
+	assigning   bool   // healthy targets are divided among the nodes; see assign
+	epoch       uint64 // counts freezes
+	lastBeat    time.Time
 
 	self     isolation
 	slow     bool // this process is slow: Distrust

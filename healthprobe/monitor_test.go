@@ -99,13 +99,15 @@ func TestScheduleIsFixed(t *testing.T) {
 			if first := starts[0].Sub(starts[0].Truncate(time.Hour)); first > firstSpread {
 				t.Errorf("%s: got the first probe after %v, want at most %v", target(i), first, firstSpread)
 			}
-			for k := 2; k < len(starts); k++ {
+			first, second := starts[1].Sub(starts[0]), starts[2].Sub(starts[1])
+			halved := (first-second).Abs() <= 1 && first+second <= 15*time.Second // the first slot was too far away
+			if first < 5*time.Second || first > 10*time.Second || second != 10*time.Second && !halved {
+				t.Errorf("%s: got %v and %v after the first probe, want 5s to 10s", target(i), first, second)
+			}
+			for k := 3; k < len(starts); k++ {
 				if gap := starts[k].Sub(starts[k-1]); gap != 10*time.Second {
 					t.Errorf("%s: got a gap of %v before probe %d, want 10s", target(i), gap, k)
 				}
-			}
-			if gap := starts[1].Sub(starts[0]); gap < 5*time.Second || gap > 15*time.Second {
-				t.Errorf("%s: got %v after the first probe, want 5s to 15s", target(i), gap)
 			}
 		}
 		if b.most != 1 {
@@ -127,7 +129,7 @@ func TestSlowTargetsDelayNobody(t *testing.T) {
 				t.Errorf("%s hangs: got %s want down", target(i), got)
 			}
 			starts := b.startsOf(target(100 + i))
-			if late := starts[len(starts)-1].Sub(starts[1]) % (10 * time.Second); late != 0 {
+			if late := starts[len(starts)-1].Sub(starts[2]) % (10 * time.Second); late != 0 {
 				t.Errorf("%s: got late by %v", target(100+i), late)
 			}
 		}

@@ -136,6 +136,26 @@ func TestProbesDoNotOverloadASlowServer(t *testing.T) {
 	})
 }
 
+func TestFirstProbesAreSpread(t *testing.T) {
+	const targets, interval = 1000, 10 * time.Second
+	run(t, Options{}, tcpCheck(interval, time.Second, 3), targets, func(b *bubble) {
+		count := func() (probes, probed int) {
+			for i := range targets {
+				probes, probed = probes+len(b.startsOf(target(i))), probed+min(1, len(b.startsOf(target(i))))
+			}
+			return probes, probed
+		}
+		pass(firstSpread)
+		if probes, _ := count(); probes > targets/3 {
+			t.Errorf("got %d probes in the first %v, want about the usual %d", probes, firstSpread, targets/5)
+		}
+		pass(interval - firstSpread)
+		if _, probed := count(); probed != targets {
+			t.Errorf("%d of %d targets were probed within an interval", probed, targets)
+		}
+	})
+}
+
 func TestFirstProbesDoNotOverloadABusyServer(t *testing.T) {
 	for _, check := range []Check{overlappingCheck(5*time.Second, 3*time.Second), initCheck()} {
 		for _, percent := range []int{80, 90} {

@@ -2,6 +2,7 @@ package healthprobe
 
 import (
 	"hash/fnv"
+	"net/netip"
 	"time"
 )
 
@@ -9,6 +10,29 @@ import (
 // short enough to learn the targets' health quickly, but avoids probing all of them
 // simultaneously.
 const firstSpread = 2 * time.Second
+
+// maxFirstProbes is how many different probes a server gets within firstSpread. The others wait for their slots.
+const maxFirstProbes = 40
+
+// firstProbes counts the extra probes of the targets that were started recently.
+type firstProbes struct {
+	since    time.Time
+	byServer map[netip.AddrPort]map[TargetID]bool
+}
+
+// admit reports whether a target may be probed before its first slot.
+func (f *firstProbes) admit(server netip.AddrPort, id TargetID, now time.Time) bool {
+	if now.Sub(f.since) > firstSpread {
+		f.since, f.byServer = now, map[netip.AddrPort]map[TargetID]bool{}
+	}
+	if f.byServer[server] == nil {
+		f.byServer[server] = map[TargetID]bool{}
+	}
+	if len(f.byServer[server]) < maxFirstProbes {
+		f.byServer[server][id] = true
+	}
+	return f.byServer[server][id]
+}
 
 // slotGrid is the spacing of the times at which a node probes, so that it wakes once for several targets.
 const slotGrid = 20 * time.Millisecond
@@ -59,14 +83,17 @@ func mix(x uint64) uint64 {
 
 // next returns the time of the next probe. A slot that was missed by up to half an
 // interval, as happens after a timeout of a whole interval, is used immediately. Older
-// slots are skipped. After an extra probe, the next slot is at least half an interval
-// away.
+// slots are skipped. An extra probe is followed by another probe after at least half an
+// interval, and at most a whole one, on which DetectionRange relies.
 func (s *schedule) next(now time.Time) time.Time {
-	if !s.early.IsZero() {
-		at := s.early
-		s.early = time.Time{}
-		s.skipTo(at.Add(s.interval / 2))
-		return at
+	extra := s.early
+	s.early = time.Time{}
+	if !extra.Before(now) {
+		s.skipTo(extra.Add(s.interval / 2))
+		if gap := s.slot.Sub(extra); gap > s.interval {
+			s.early = extra.Add(gap / 2)
+		}
+		return extra
 	}
 	s.skipTo(now.Add(-s.interval / 2))
 	at := s.slot

@@ -200,13 +200,14 @@ func TestScheduleSkipsWhatIsOver(t *testing.T) {
 		phase := s.slot.UnixNano() % int64(interval)
 		last := time.Time{}
 		for i := range 20 {
+			extra := s.early
 			at := s.next(now)
 			switch {
 			case at.Before(now):
 				t.Fatalf("got %v, which is over at %v", at, now)
-			case at.Sub(now) > interval+interval/2:
-				t.Fatalf("got %v, more than one and a half intervals after %v", at, now)
-			case i > 0 && at.After(now) && at.UnixNano()%int64(interval) != phase:
+			case at.Sub(now) > interval:
+				t.Fatalf("got %v, more than an interval after %v", at, now)
+			case i > 0 && at.After(now) && at.UnixNano()%int64(interval) != phase && at != extra:
 				t.Fatalf("got %v off the grid", at)
 			case i > 0 && at.Sub(last) < interval/2:
 				t.Fatalf("got %v right after %v", at, last)

@@ -28,6 +28,9 @@ const (
 func (m *Monitor) launch(w *watch) {
 	now, t := time.Now(), &w.target
 	w.plan = newSchedule(m.opt.Node, cmp.Or(t.Shared, t.ID), t.Check.Interval, t.Check.Gateway, now)
+	if !m.firstProbes.admit(w.server(), cmp.Or(t.Shared, t.ID), now) {
+		w.plan.early = time.Time{}
+	}
 	w.slot = w.plan.next(now)
 	ctx, cancel := context.WithCancel(context.Background())
 	w.cancel = func() {
