@@ -106,6 +106,7 @@ func (p *Pipeline) put(g *generation) {
 		}
 		a.counts, g.apiNames[a.about.Name] = newCounts(p.metrics.requests, a.about.Name), true
 	}
+	g.shareResults(before)
 	p.live.Store(g)
 	if before == nil {
 		return

@@ -1,6 +1,7 @@
 package pipeline
 
 import (
+	"cmp"
 	"errors"
 	"net/http"
 	"sync/atomic"
@@ -8,11 +9,14 @@ import (
 	"meridian/gateway/record"
 )
 
-// resultFlags records whether any request has worked, and whether any has failed, since TakeUsed.
+// resultFlags records the results of the requests for an API or an operation.
 type resultFlags struct {
-	worked, failed atomic.Bool
-	everWorked     atomic.Bool // in this generation
+	*recentResults
+	everWorked atomic.Bool // in this generation
 }
+
+// recentResults says whether any request has worked, and whether any has failed, since TakeUsed.
+type recentResults struct{ worked, failed atomic.Bool }
 
 // mark blames a client error on the client, unless no request has worked yet. A request without
 // credentials shows nothing, because anyone can send one.
@@ -49,19 +53,33 @@ func (m *match) markUsed(resp *http.Response, err error) {
 // TakeUsed reports the APIs and operations of the live generation that have received requests since the last
 // call, and whether any of these has worked. For an API itself operation is empty.
 func (p *Pipeline) TakeUsed(yield func(api, operation string, worked bool)) {
-	g := p.live.Load()
-	if g == nil {
-		return
-	}
-	take := func(u *resultFlags, api, operation string) {
+	p.live.Load().eachResultFlags(func(u *resultFlags, api, operation string) {
 		if worked, failed := u.worked.Swap(false), u.failed.Swap(false); worked || failed {
 			yield(api, operation, worked)
 		}
+	})
+}
+
+// shareResults makes g continue the recent results of before, on which requests may still be running.
+func (g *generation) shareResults(before *generation) {
+	known := map[[2]string]*recentResults{}
+	before.eachResultFlags(func(u *resultFlags, api, operation string) {
+		known[[2]string{api, operation}] = u.recentResults
+	})
+	g.eachResultFlags(func(u *resultFlags, api, operation string) {
+		u.recentResults = cmp.Or(known[[2]string{api, operation}], &recentResults{})
+	})
+}
+
+// eachResultFlags accepts a nil generation.
+func (g *generation) eachResultFlags(f func(u *resultFlags, api, operation string)) {
+	if g == nil {
+		return
 	}
 	for _, a := range g.table.apis {
-		take(&a.used, a.config.Name, "")
+		f(&a.used, a.config.Name, "")
 		for _, op := range a.operations {
-			take(&op.used, a.config.Name, op.name)
+			f(&op.used, a.config.Name, op.name)
 		}
 	}
 }

@@ -9,12 +9,26 @@ func TestWhichResponsesCountAsFailing(t *testing.T) {
 	}{
 		{[]int{401}, false}, {[]int{404}, true}, {[]int{200, 404, 403}, false}, {[]int{200, 500}, true},
 	} {
-		var flags resultFlags
+		flags := resultFlags{recentResults: &recentResults{}}
 		for _, status := range c.statuses {
 			flags.mark(status)
 		}
 		if got := flags.failed.Load(); got != c.failed {
 			t.Errorf("%v: got %t, want %t", c.statuses, got, c.failed)
 		}
+	}
+}
+
+func TestUseSurvivesNewGeneration(t *testing.T) {
+	s := newStage(t)
+	s.backend("app", says(200, "ok"), nil)
+	s.config.APIs = []API{{Name: "used", Path: "/used", Backend: "app"}, {Name: "idle", Path: "/idle", Backend: "app"}}
+	s.apply()
+	s.ask("GET", "/used", "")
+	s.apply()
+	got := map[string]bool{}
+	s.TakeUsed(func(api, _ string, worked bool) { got[api] = worked })
+	if len(got) != 1 || !got["used"] {
+		t.Errorf("got %v, want only the API that had a request", got)
 	}
 }

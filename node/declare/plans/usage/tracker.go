@@ -50,7 +50,8 @@ type Options struct {
 type Tracker struct {
 	opts Options
 
-	collecting sync.Mutex // held from taking flags until they are recorded
+	collecting sync.Mutex       // held from taking flags until they are recorded
+	plans      []*snapshot.Live // those active since the last collection; guarded by collecting
 
 	mu          sync.Mutex
 	last        map[plandiff.TrafficKey]time.Time
@@ -84,27 +85,32 @@ func (t *Tracker) Start() {
 	t.opts.Group.Every("traffic", collectEvery, func() { t.collectAndSave(saveEvery) })
 }
 
-// Follow collects the traffic of a plan that is being replaced. It must be called
-// before the gateway gets the next plan.
+// Follow keeps each plan for the next collection, by which time it may have been replaced.
 func (t *Tracker) Follow(prev, next *snapshot.Live) {
-	if prev != nil && prev.Generation != next.Generation {
-		t.collect(prev)
+	if prev.GenerationOrNil() != next.Generation {
+		t.collecting.Lock()
+		defer t.collecting.Unlock()
+		t.plans = append(t.plans, next)
 	}
 }
 
-// collect takes the flags of the DNS answers of l, which may be nil, and of the
-// gateway.
-func (t *Tracker) collect(l *snapshot.Live) {
+// collect takes the flags of the DNS answers and of the gateway.
+func (t *Tracker) collect() {
+	t.collecting.Lock()
+	defer t.collecting.Unlock()
+	l := t.opts.Live()
 	if l == nil {
 		return
 	}
-	t.collecting.Lock()
-	defer t.collecting.Unlock()
 	var keys, failed []plandiff.TrafficKey
-	l.View.TakeUsed(
-		func(name routing.ProfileName) { keys = append(keys, plandiff.ProfileTraffic(name)) },
-		func(name dnswire.Name, rrtype uint16) { keys = append(keys, plandiff.RecordTraffic(name, rrtype)) },
-	)
+	samePlan := func(a, b *snapshot.Live) bool { return a.Generation == b.Generation }
+	for _, plan := range slices.CompactFunc(append(t.plans, l), samePlan) {
+		plan.View.TakeUsed(
+			func(name routing.ProfileName) { keys = append(keys, plandiff.ProfileTraffic(name)) },
+			func(name dnswire.Name, rrtype uint16) { keys = append(keys, plandiff.RecordTraffic(name, rrtype)) },
+		)
+	}
+	t.plans = []*snapshot.Live{l}
 	t.opts.APIs(func(api, operation string, worked bool) {
 		list := &failed
 		if worked {
@@ -150,7 +156,7 @@ func (t *Tracker) record(now time.Time, keys, failed []plandiff.TrafficKey, list
 func (t *Tracker) collectAndSave(maxAge time.Duration) {
 	t.saving.Lock()
 	defer t.saving.Unlock()
-	t.collect(t.opts.Live())
+	t.collect()
 	t.mu.Lock()
 	if !t.unsaved && (len(t.last) == 0 || time.Since(t.saved) < maxAge) {
 		t.mu.Unlock()
@@ -169,7 +175,7 @@ func (t *Tracker) collectAndSave(maxAge time.Duration) {
 
 // handleUsed handles callUsed.
 func (t *Tracker) handleUsed(_ context.Context, _ cluster.NodeID, keys []plandiff.TrafficKey) ([]plandiff.TrafficKey, error) {
-	t.collect(t.opts.Live())
+	t.collect()
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	needsNoProtection := func(key plandiff.TrafficKey) bool { return t.last[key].IsZero() || !t.failed[key].IsZero() }
