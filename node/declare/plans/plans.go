@@ -40,6 +40,7 @@ type Plans struct {
 	commits   *committer
 	removals  *remover
 	successor *resumer
+	restorer  *restorer
 }
 
 // New returns the Plans of a node and registers its RPC handlers. Call Bootstrap.Open to load
@@ -119,6 +120,7 @@ func assemble(o *Options, loads *prometheus.CounterVec) *Plans {
 		o: o, role: pl.Role, syncer: pl.Syncer, file: pl.file, owners: pl.Ownership,
 		failures: pl.Failures, submits: submits, removals: pl.removals,
 	}
+	pl.restorer = &restorer{o: o, history: history, changes: changes}
 	pl.Editor = &Editor{o: o, role: pl.Role, syncer: pl.Syncer, changes: changes}
 	pl.Archive = &Archive{o: o, history: history, syncer: pl.Syncer}
 	pl.Status = &Status{
@@ -137,7 +139,7 @@ func assemble(o *Options, loads *prometheus.CounterVec) *Plans {
 }
 
 // Start watches the service document and its files and reloads them when they change.
-// It also starts the tasks that retry failed saves and copy superseded plans.
+// It also starts the tasks that retry failed saves and copy or restore superseded plans.
 func (pl *Plans) Start() {
 	reload := func() { _, _ = pl.Loader.Reload(pl.o.Group.Context()) }
 	w := pl.o.WatchFiles(pl.file.files, reload)
@@ -152,7 +154,10 @@ func (pl *Plans) Start() {
 	pl.o.Group.Every("plan on disk", saveRetryInterval, pl.Activator.RetrySaves)
 	pl.o.Group.Every("held plan", time.Second, pl.Loader.retryHeld)
 	pl.o.Group.Every("plan held by lost nodes", time.Second, pl.Loader.retryAfterLoss)
-	pl.o.Group.Every("superseded plans", plansync.CollectInterval, pl.Syncer.CollectSuperseded)
+	pl.o.Group.Every("superseded plans", plansync.CollectInterval, func() {
+		pl.Syncer.CollectSuperseded()
+		pl.restorer.restoreProtection(pl.o.Group.Context())
+	})
 }
 
 // followInterval is how often a node checks whether it has the newest plan, or has to

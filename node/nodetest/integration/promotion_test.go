@@ -127,22 +127,46 @@ func TestUnchangedFileIsNotProposed(t *testing.T) {
 	}
 }
 
-// TestPromotionReopensNothing promotes a node that has missed the plan which protects an API.
-func TestPromotionReopensNothing(t *testing.T) {
-	t.Parallel()
-	document := func(keys string) string {
-		return shopPlan("192.0.2.1") + "apis: [{name: shop, serviceUrl: 'http://127.0.0.1:9'" + keys + "}]\n"
-	}
-	c := startRegions(t, document(""), byAPI()[:2])
+// promoteWithoutProtection promotes eu-1, which has missed the plan that protects an API. us-1 is left down.
+func promoteWithoutProtection(t *testing.T) (c *regionSet, lost api.PlanVersion) {
+	t.Helper()
+	c = startRegions(t, shopAPI("192.0.2.1", ""), byAPI()[:2])
 	us, eu := c.list[0], c.list[1]
 	c.awaitReachable(t)
 	c.down(t, eu)
-	protected := api.Bundle{Document: document(", subscriptionRequired: true")}
-	must[api.Change](t)(us.Declare.Plans.Editor.PutPlan(t.Context(), protected, "", noWait()))
-	lost := us.plan(t).Version
+	for _, address := range []string{"192.0.2.2", "192.0.2.3"} {
+		protected := api.Bundle{Document: shopAPI(address, ", subscriptionRequired: true")}
+		must[api.Change](t)(us.Declare.Plans.Editor.PutPlan(t.Context(), protected, "", noWait()))
+	}
+	lost = us.plan(t).Version
 	c.down(t, us)
 	c.up(t, eu)
 	promoteWithWarning(t, eu, "eu-1", "primary_unreachable")
+	return c, lost
+}
+
+func shopAPI(address, keys string) string {
+	return shopPlan(address) + "apis: [{name: shop, serviceUrl: 'http://127.0.0.1:9'" + keys + "}]\n"
+}
+
+func TestPromotionWithoutChangesRestoresProtection(t *testing.T) {
+	t.Parallel()
+	c, _ := promoteWithoutProtection(t)
+	us, eu := c.list[0], c.list[1]
+	c.up(t, us)
+	c.allServe(t, "192.0.2.3")
+	wait(t, "one plan, and nothing left to resolve", func() bool {
+		problems := statusOf(t, us.Node, "plan_refused") + statusOf(t, eu.Node, "plan_superseded")
+		return us.plan(t).Version == eu.plan(t).Version && problems == ""
+	})
+}
+
+// TestPromotionReopensNothing changes the plan on both sides, so an operator must choose.
+func TestPromotionReopensNothing(t *testing.T) {
+	t.Parallel()
+	c, lost := promoteWithoutProtection(t)
+	us, eu := c.list[0], c.list[1]
+	must[api.Change](t)(eu.Declare.Plans.Editor.PutPlan(t.Context(), api.Bundle{Document: shopAPI("192.0.2.4", "")}, "", noWait()))
 	c.up(t, us)
 	wait(t, "us-1 refuses the plan, and eu-1 reports the other", func() bool {
 		return strings.Contains(statusOf(t, us.Node, "plan_refused"), "API shop would lose its subscription key") &&
