@@ -85,7 +85,7 @@ func (o *ordered[O]) run(ctx context.Context, in *MutationParams) (out O, err er
 	caller := PrincipalOf(ctx)
 	out, err = o.do(ctx, api.ChangeOptions{
 		By: caller.Name, Names: caller.Names, Profiles: caller.profiles(), AllowedAddresses: splitList(caller.AllowedAddresses),
-		Reason: o.reason, Bypass: o.bypass,
+		Reason: o.reason, Bypass: o.bypass, Expiring: !caller.Expires.IsZero(),
 		Wait: in.Wait, Timeout: timeout, DryRun: in.DryRun, Key: in.Key,
 	})
 	if change, ok := any(&out).(*api.Change); ok {

@@ -67,7 +67,7 @@ func (r *routes) addNodes() {
 			}
 			adds := in.Body.Do == "add" || in.Body.Do == "rotate"
 			if adds && !PrincipalOf(ctx).Expires.IsZero() { // the caller learns the key, and could join as a node
-				return api.Change{}, refuseOutliving(ctx, "add a gossip key. Instead, "+usePermanentCredential)
+				return api.Change{}, refuseOutliving(ctx, "add a gossip key. Instead, "+api.UsePermanentCredential)
 			}
 			return cluster.ChangeKeys(ctx, in.Body, t)
 		}}

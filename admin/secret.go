@@ -156,7 +156,7 @@ func checkLifetime(ctx context.Context, expires *time.Time) error {
 		left = left.Truncate(time.Minute)
 	}
 	return refuseOutliving(ctx, "create a token that outlives it; use --for "+duration.Short(left)+
-		" or less. To create a permanent token, "+usePermanentCredential)
+		" or less. To create a permanent token, "+api.UsePermanentCredential)
 }
 
 // refuseOutliving refuses an action because the caller's credential expires.
@@ -166,9 +166,6 @@ func refuseOutliving(ctx context.Context, action string) error {
 	return api.Errorf(api.NotPermitted, "the credential of %s expires at %s, so it cannot %s",
 		v.principal.Name, v.principal.Expires.Format(time.RFC3339), action)
 }
-
-const usePermanentCredential = "use an admin token that does not expire, " +
-	"or run the command as root on a node without signing in"
 
 // tokenProfiles returns the profiles of a new token in canonical form. They need not exist yet.
 func (r *routes) tokenProfiles(o api.TokenOrder) (names []string, err error) {

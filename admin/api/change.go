@@ -30,7 +30,13 @@ type ChangeOptions struct {
 	Profiles []string `json:",omitempty"`
 	// AllowedAddresses are the destinations that a limited caller may add. The server sets them from the token.
 	AllowedAddresses []string `json:",omitempty"`
+	// Expiring is set by the server if the caller's credential expires.
+	Expiring bool `json:",omitempty"`
 }
+
+// UsePermanentCredential is the advice for a change that needs a credential which does not expire.
+const UsePermanentCredential = "use an admin token that does not expire, " +
+	"or run the command as root on a node without signing in"
 
 // NewChange describes a change that a node accepts now. Reached is true until the caller waits for other nodes.
 func (t ChangeOptions) NewChange(kind, object, node string) Change {

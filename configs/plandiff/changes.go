@@ -2,6 +2,7 @@ package plandiff
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"reflect"
@@ -106,6 +107,48 @@ func AccessChanges(b, next *configs.Bundle) (out []string) {
 			out = append(out, "~ "+p.String())
 		}
 	})
+	return out
+}
+
+// GrantsAccess reports whether the access section of next differs from that of b by more than
+// removed rules and providers.
+func GrantsAccess(b, next *configs.Bundle) bool {
+	if len(AccessChanges(b, next)) == 0 {
+		return false
+	}
+	before := providersOf(b)
+	for settings, rules := range providersOf(next) {
+		remaining := before[settings]
+		for _, rule := range rules { // their order matters
+			i := slices.IndexFunc(remaining, func(r configs.AccessRuleDocument) bool { return reflect.DeepEqual(r, rule) })
+			if i < 0 {
+				return true
+			}
+			remaining = remaining[i+1:]
+		}
+	}
+	return false
+}
+
+// providersOf returns the rules of each identity provider, keyed by all its other settings.
+func providersOf(b *configs.Bundle) map[string][]configs.AccessRuleDocument {
+	out, access := map[string][]configs.AccessRuleDocument{}, b.Decoded().Access
+	add := func(provider any, rules *[]configs.AccessRuleDocument, caFile string) {
+		list := *rules
+		*rules = nil
+		settings, _ := json.Marshal(provider) // documents have only plain values
+		if ca := b.File(caFile); ca != nil {
+			settings = append(settings, ca.Data...)
+		}
+		out[string(settings)] = list
+	}
+	if access.SignIn != nil {
+		signIn := *access.SignIn
+		add(&signIn, &signIn.Rules, signIn.CAFile)
+	}
+	for _, w := range access.Workloads {
+		add(&w, &w.Rules, w.CAFile)
+	}
 	return out
 }
 

@@ -85,6 +85,7 @@ func startSSOCluster(t *testing.T) *ssoCluster {
 	c.provider = harness.StartOpenIDProvider(t, "signin.mjs", args...)
 	section := fmt.Sprintf(signInSection, c.provider.Issuer, strings.Join(dashboards, `", "`))
 	hosttest.Write(t, c.dir, "client-secret", secret+"\n", "sso.yaml", hosttest.Read(t, c.dir+"/service.yaml")+section)
+	hosttest.Write(t, c.dir, "wider.yaml", strings.Replace(hosttest.Read(t, c.dir+"/sso.yaml"), "[sre]", "[sre, sales]", 1))
 
 	local := c.newUserCLI(t)
 	for _, n := range nodes {

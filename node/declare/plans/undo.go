@@ -16,8 +16,14 @@ import (
 	"meridian/node/state/snapshot"
 )
 
-// checkAccess refuses a rollback that would restore revoked access, or lock out whoever asks for it.
+// checkAccess refuses a change by which a caller could get access that outlives its credential. It also
+// refuses a rollback that would restore revoked access, or lock out whoever asks for it.
 func checkAccess(active, next *configs.Bundle, o changeRequest) error {
+	if o.Terms.Expiring && plandiff.GrantsAccess(active, next) {
+		return api.Errorf(api.NotPermitted, "the credential of %s expires, so it can only remove rules and providers "+
+			"from the access section (%s). To make this change, %s",
+			o.Terms.By, strings.Join(plandiff.AccessChanges(active, next), "; "), api.UsePermanentCredential)
+	}
 	if o.To == "" || slices.Contains(o.Terms.Bypass, catalogue.CheckAccess) {
 		return nil
 	}
