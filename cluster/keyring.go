@@ -3,6 +3,7 @@ package cluster
 import (
 	"crypto/aes"
 	"crypto/cipher"
+	"crypto/hkdf"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -39,6 +40,7 @@ type KeyRing struct {
 type gossipKey struct {
 	fingerprint string
 	key         []byte
+	derived     []byte // for purposes other than gossip
 	aead        cipher.AEAD
 }
 
@@ -67,7 +69,8 @@ func newGossipKey(key []byte) (gossipKey, error) {
 	if err != nil {
 		return gossipKey{}, fmt.Errorf("creating cipher: %w", err)
 	}
-	return gossipKey{fingerprint: Fingerprint(key), key: slices.Clone(key), aead: aead}, nil
+	derived, err := hkdf.Key(sha256.New, key, nil, "meridian signatures", sha256.Size)
+	return gossipKey{fingerprint: Fingerprint(key), key: slices.Clone(key), derived: derived, aead: aead}, err
 }
 
 func newKeyRing(keys [][]byte) (*KeyRing, error) {
@@ -91,6 +94,14 @@ func (r *KeyRing) Fingerprints() []string {
 	var out []string
 	for _, s := range *r.keys.Load() {
 		out = append(out, s.fingerprint)
+	}
+	return out
+}
+
+// Derived returns a signing key for each gossip key, in the order of Fingerprints.
+func (r *KeyRing) Derived() (out [][]byte) {
+	for _, s := range *r.keys.Load() {
+		out = append(out, s.derived)
 	}
 	return out
 }

@@ -34,6 +34,7 @@ type exchange struct {
 	target  string // the request target as the client sent it
 	present headers.Present
 	marked  bool // the request has headerProbe, which any client can send
+	signed  bool // see Options.IsHealthCheck
 	probe   bool // the request is a health check of the plan
 
 	holdsShare     bool // takeShare has counted the request
@@ -82,7 +83,8 @@ func (g *Gateway) newExchange(w http.ResponseWriter, r *http.Request, relayed bo
 	c.BeginRequest(r)
 	x.present = headers.Scan(r.Header)
 	x.marked = x.present.Internal && r.Header[headerProbe] != nil
-	x.probe = x.marked && g.opts.IsHealthCheck(r)
+	x.signed = x.present.Internal && g.opts.IsHealthCheck(r)
+	x.probe = x.marked && x.signed
 	x.arrival = Arrival{Client: c.Client, Scheme: "http", Host: headers.HostOf(r.Host), Relayed: relayed}
 	if r.TLS != nil {
 		x.arrival.Scheme = "https"

@@ -96,7 +96,7 @@ func (x *exchange) findRoute() bool {
 		return x.refuse(ReasonBadRequest)
 	}
 	x.route = x.g.opts.Router.Arrive(x.arrival.Host, x.arrival.Client.Addr())
-	if x.route.Outside() && (x.probe || x.g.opts.IsHealthCheck(x.r)) { // the checks of an endpoint's target are not marked
+	if x.route.Outside() && x.signed { // the checks of an endpoint's target are not marked
 		x.probe, x.unlocated = true, true
 		x.route = x.g.opts.Router.Arrive(x.arrival.Host, x.routedAddr())
 	}

@@ -65,7 +65,7 @@ type Options struct {
 	// HasAPI reports whether an API exists. The metrics of other APIs are deleted. It may be nil.
 	HasAPI func(name string) bool
 
-	// IsHealthCheck reports whether a request is one that a health check of the plan sends. It may be nil.
+	// IsHealthCheck reports whether a request has the signature of a node's health check. It may be nil.
 	IsHealthCheck func(*http.Request) bool
 
 	// Restrict returns the limits on the backends of a request, or nil. via is Arrival.Via.

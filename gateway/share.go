@@ -27,7 +27,7 @@ func (x *exchange) takeShare() bool {
 }
 
 // takeProbeSlot reports whether the request is a health check that is admitted regardless of its service's share,
-// so that a busy service stays in DNS. There are few slots, because any client can copy a probe.
+// so that a busy service stays in DNS.
 func (x *exchange) takeProbeSlot() bool {
 	const slots = 16
 	if x.probe {

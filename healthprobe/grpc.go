@@ -109,6 +109,7 @@ func (p *NetProber) newHealthRequest(x *exchange) *http.Request {
 		req.URL.Scheme = "https"
 	}
 	maps.Copy(req.Header, check.header())
+	p.sign(x, req)
 	req.Header.Set("Content-Type", grpcContentType)
 	req.Header.Set("Te", "trailers")
 	req.Header.Set("Grpc-Timeout", strconv.FormatInt(check.Timeout.Milliseconds(), 10)+"m")

@@ -131,6 +131,7 @@ func (p *NetProber) newRequest(x *exchange) (*http.Request, error) {
 		req.Method = http.MethodHead
 	}
 	maps.Copy(req.Header, x.target.Check.header())
+	p.sign(x, req)
 	var wire bytes.Buffer
 	if err := req.Write(&wire); err != nil {
 		return nil, malformed{err}

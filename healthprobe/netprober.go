@@ -44,6 +44,9 @@ type ProberOptions struct {
 	// fails, even if the Resolver still has addresses. It may be nil.
 	Unresolvable func(TargetID) error
 
+	// Sign returns the signature by which gateways recognize an HTTP or gRPC probe. It may be nil.
+	Sign func(text string) string
+
 	// ClusterTime returns the range of the time by the clocks of all nodes. It may be nil.
 	ClusterTime func(now time.Time) (earliest, latest time.Time)
 }
@@ -60,7 +63,7 @@ func NewNetProber(o ProberOptions) *NetProber {
 	if o.Dialer == nil {
 		o.Dialer = &net.Dialer{KeepAlive: -1}
 	}
-	o.Agent = cmp.Or(o.Agent, defaultAgent)
+	o.Agent = cmp.Or(o.Agent, "Meridian")
 	return &NetProber{opt: o}
 }
 

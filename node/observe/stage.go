@@ -73,7 +73,7 @@ func newObserver(b *base.Stage, st *state.Stage, fb Feedback, ready *readiness.T
 	ob := observer.New(observer.Options{
 		Node: c.Name, Location: c.Location, Config: c.Probe, Dialer: b.System.ProbeDialer, Allowed: state.Guard(b),
 		Live: st.Publisher.Load, Publisher: st.Publisher, ClusterTime: b.Clocks.Range, ProbeAddress: fb.ProbeAddress,
-		LastQueries: arrived.LastQueries, LastConnections: arrived.LastConnections,
+		LastQueries: arrived.LastQueries, LastConnections: arrived.LastConnections, Sign: b.GossipKeys.Sign,
 		Registry: b.Members, RPC: b.Members, Records: b.Records, Reports: b.Reports,
 		AllowForgetting: b.Registrations.AllowForgetting, Changed: st.Journal.Observe, Event: st.Journal.Event,
 		Group: b.Group, State: b.Files, Logger: b.Log, Registerer: b.Registry,

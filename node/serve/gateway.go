@@ -2,6 +2,7 @@ package serve
 
 import (
 	"context"
+	"net/http"
 	"slices"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"meridian/gateway"
 	"meridian/gateway/pipeline"
 	"meridian/gateway/stats"
+	"meridian/healthprobe"
 	"meridian/node/base"
 	"meridian/node/base/lifecycle"
 	"meridian/node/base/members/nodereport"
@@ -61,6 +63,7 @@ func newGateway(b *base.Stage, st *state.Stage, d *declare.Stage, o *observe.Sta
 	sockets := edge.New(edge.Options{
 		Node: c.Name, Location: c.Location, Config: c.Gateway, Live: live, APIs: apis, Router: router, Address: address,
 		Peers: b.Members, Group: b.Group, Startup: b.Startup, Logger: b.Log, Registerer: b.Registry,
+		IsHealthCheck: func(r *http.Request) bool { return healthprobe.IsSigned(r, b.GossipKeys.Verify) },
 		CatchUp: func(ctx context.Context) {
 			counts.CatchUp(ctx)
 			apis.ReplayPurges()

@@ -23,11 +23,13 @@ type GossipKeys struct {
 	registry   *Registry
 	transport  *Transport
 	event      func(kind, subject, format string, args ...any)
+	ownKey     []byte // replaces the gossip keys in the signatures of a node without a cluster
 }
 
 // NewGossipKeys returns the GossipKeys of a node, and registers its handler.
 func NewGossipKeys(m *Members, event func(kind, subject, format string, args ...any)) *GossipKeys {
 	g := &GossipKeys{node: m.o.Self.Name, standalone: m.o.Cluster == nil, registry: m.Registry, transport: m.Transport, event: event}
+	g.ownKey = []byte(rand.Text())
 	methodKeys.Handle(m, g.handleKeys)
 	return g
 }

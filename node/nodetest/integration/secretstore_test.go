@@ -65,6 +65,10 @@ func TestGossipKeys(t *testing.T) {
 	c.awaitReachable(t)
 	us, eu := c.list[0], c.list[1]
 	before := us.Base.Members.Cluster().Keys().Fingerprints()
+	signature := us.Base.GossipKeys.Sign("probe")
+	if !eu.Base.GossipKeys.Verify("probe", signature) || eu.Base.GossipKeys.Verify("other", signature) {
+		t.Error("the signature of another node must be valid for its text only")
+	}
 	out := must[api.Change](t)(eu.Node.API.Views.ChangeKeys(t.Context(), api.KeyOrder{Do: "rotate"}, operatorTerms()))
 	for _, r := range c.list {
 		if got := r.Base.Members.Cluster().Keys().Fingerprints(); len(got) != 1 || got[0] == before[0] {
@@ -76,6 +80,9 @@ func TestGossipKeys(t *testing.T) {
 	}
 	key := []byte("0123456789abcdef")
 	must[api.Change](t)(us.Node.API.Views.ChangeKeys(t.Context(), api.KeyOrder{Do: "add", Key: key}, operatorTerms()))
+	if eu.Base.GossipKeys.Verify("probe", signature) || !eu.Base.GossipKeys.Verify("probe", us.Base.GossipKeys.Sign("probe")) {
+		t.Error("after the rotation, only new signatures must be valid")
+	}
 	_, err := us.Node.API.Views.ChangeKeys(t.Context(), api.KeyOrder{Do: "use", Fingerprint: before[0]}, operatorTerms())
 	wantRefusal(t, "a key nobody has", err, api.Conflict, "does not have it")
 	_, err = us.Node.API.Views.ChangeKeys(t.Context(), api.KeyOrder{Do: "remove", Fingerprint: us.Base.Members.Cluster().Keys().Fingerprints()[0]}, operatorTerms())

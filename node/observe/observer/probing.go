@@ -62,7 +62,7 @@ func (ob *Observer) OpenProber(r *resolver.Resolver, unresolvable func(healthpro
 	}
 	ob.Network = healthprobe.NewNetProber(healthprobe.ProberOptions{
 		Resolver: names, Dialer: o.Dialer, Allowed: o.Allowed, ClusterTime: o.ClusterTime, Address: o.ProbeAddress,
-		Unresolvable: unresolvable,
+		Unresolvable: unresolvable, Sign: o.Sign,
 	})
 	ob.prober, err = healthprobe.New(healthprobe.Options{
 		Node: o.Node, Location: o.Location, References: references, RequireReference: o.Config.RequireReference,

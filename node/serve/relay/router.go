@@ -86,9 +86,3 @@ func (rt *Router) NodeID(name string) (id cluster.NodeID, ok bool) {
 	id, ok = (*rt.nodeIDs.Load())[name]
 	return id, ok && rt.opts.Peers.Connected()
 }
-
-// IsHealthCheck implements gateway.Options.IsHealthCheck.
-func (rt *Router) IsHealthCheck(r *http.Request) bool {
-	l := rt.opts.Live()
-	return l != nil && l.IsHealthCheck(r)
-}

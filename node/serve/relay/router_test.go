@@ -1,11 +1,8 @@
 package relay
 
 import (
-	"bufio"
 	"fmt"
-	"net/http"
 	"net/netip"
-	"strings"
 	"testing"
 
 	"meridian/cluster/intent"
@@ -55,44 +52,6 @@ func TestArrive(t *testing.T) {
 		}
 		if got != tt.want {
 			t.Errorf("%s: got %s, want %s", tt.name, got, tt.want)
-		}
-	}
-}
-
-func TestIsHealthCheck(t *testing.T) {
-	rt := routerAt(nodetest.Live(t, regionsDocument()+`
-  - {name: shop, trafficRoutingMethod: Priority, monitorConfig: {path: "/ready?db=1"}, endpoints: [{name: a, location: westus2}]}
-  - {name: rpc, trafficRoutingMethod: Priority, monitorConfig: {protocol: GRPC}, endpoints: [{name: a, location: westus2}]}
-  - {name: cdn, trafficRoutingMethod: Priority, monitorConfig: {path: /cdn}, endpoints: [{name: a, target: cdn.example}]}
-`), "westus2", false)
-	const ready = "GET /ready?db=1 HTTP/1.1\nHost: shop.gtm.test:80\n"
-	const marked, agent = "Meridian-Probe: 1\n", "User-Agent: Meridian\n"
-	for request, want := range map[string]bool{
-		ready + marked: true,
-		ready + marked + "X-Forwarded-For: 192.0.2.1\n": true,
-		ready + agent:                                      false,
-		ready + marked + "Cookie: a=b\n":                   false,
-		ready + marked + "Authorization: a\n":              false,
-		ready + marked + "X-Api-Key: a\n":                  false,
-		ready + marked + "X-Origin-Auth: a\n":              true,
-		ready + marked + "Upgrade: websocket\n":            false,
-		ready + marked + "Content-Length: 1\n":             false,
-		strings.Replace(ready, "GET", "POST", 1) + marked:  false,
-		strings.Replace(ready, "db=1", "db=2", 1) + marked: false,
-		strings.Replace(ready, "shop", "rpc", 1) + marked:  false,
-
-		"POST /grpc.health.v1.Health/Check HTTP/1.1\nHost: rpc.gtm.test\nContent-Length: 5\n" + marked: true,
-
-		"GET /cdn HTTP/1.1\nHost: cdn.example\n" + agent:  true,
-		"GET /cdn HTTP/1.1\nHost: cdn.example\n" + marked: false,
-		"GET /cdn HTTP/1.1\nHost: cdn.example\n":          false,
-	} {
-		r, err := http.ReadRequest(bufio.NewReader(strings.NewReader(request + "\n")))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got := rt.IsHealthCheck(r); got != want {
-			t.Errorf("%q: got %t, want %t", request, got, want)
 		}
 	}
 }

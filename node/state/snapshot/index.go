@@ -2,7 +2,6 @@ package snapshot
 
 import (
 	"strings"
-	"sync"
 	"time"
 
 	"meridian/configs"
@@ -40,8 +39,6 @@ type index struct {
 	DrainTTL     time.Duration                       // the largest TTL that a stopping gateway waits for
 	singleActive []routing.ProfileID
 	byCapacity   bool // some weights depend on the number of gateways
-
-	healthChecks func() map[healthCheck]bool // built on first use
 }
 
 func newIndex(s *configs.Service) index {
@@ -57,7 +54,6 @@ func newIndex(s *configs.Service) index {
 		Unprobed: map[dnswire.Name]routing.EndpointID{},
 	}
 	x.subjects = subjectsOf(s, x.near)
-	x.healthChecks = sync.OnceValue(func() map[healthCheck]bool { return healthChecksOf(s) })
 	x.addProfiles(s)
 	x.addHosts(s)
 	x.addOwnHealth(s)
