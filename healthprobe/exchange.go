@@ -41,6 +41,7 @@ type exchange struct {
 	detail string
 
 	secrets    []string    // of all checks of the target
+	signature  string      // see headerSignature
 	additional []*exchange // for Target.Additional
 }
 

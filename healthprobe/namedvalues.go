@@ -64,6 +64,9 @@ func secretsOf(parts []Target) (secrets []string) {
 // mask hides the target's secrets in text that was sent or received. The node's redactor is not enough,
 // because it ignores short secrets, and sees text only after it has been shortened.
 func (x *exchange) mask(text string) string {
+	if x.signature != "" {
+		text = strings.ReplaceAll(text, x.signature, redact.Mask)
+	}
 	if len(x.secrets) == 0 || text == "" {
 		return text
 	}

@@ -1,8 +1,8 @@
 package healthprobe
 
 import (
+	"cmp"
 	"hash/fnv"
-	"net/netip"
 	"time"
 )
 
@@ -17,13 +17,17 @@ const maxFirstProbes = 40
 // firstProbes counts the extra probes of the targets that were started recently.
 type firstProbes struct {
 	since    time.Time
-	byServer map[netip.AddrPort]map[TargetID]bool
+	byServer map[string]map[TargetID]bool
 }
 
 // admit reports whether a target may be probed before its first slot.
-func (f *firstProbes) admit(server netip.AddrPort, id TargetID, now time.Time) bool {
+func (f *firstProbes) admit(t *Target, now time.Time) bool {
+	server, id := t.Host, cmp.Or(t.Shared, t.ID)
+	if t.Addr.IsValid() {
+		server = t.Addr.String()
+	}
 	if now.Sub(f.since) > firstSpread {
-		f.since, f.byServer = now, map[netip.AddrPort]map[TargetID]bool{}
+		f.since, f.byServer = now, map[string]map[TargetID]bool{}
 	}
 	if f.byServer[server] == nil {
 		f.byServer[server] = map[TargetID]bool{}

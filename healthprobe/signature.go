@@ -3,30 +3,32 @@ package healthprobe
 import (
 	"fmt"
 	"net/http"
-	"net/url"
-	"slices"
+	"strings"
 )
 
 // headerSignature proves to a gateway that a request is a health check of its own cluster. Only
 // those reach the backends of a standby, or of a location outside the sender's residency boundary.
+// The signature is followed by the host of the probe, because a load balancer may change the Host header.
 const headerSignature = "Meridian-Signature"
 
-// signedText leaves out the host and the other headers, because load balancers change them.
-func signedText(method string, u *url.URL, h http.Header) string {
-	return fmt.Sprintf("health check %t %s %s", h[headerProbe] != nil, method, u.RequestURI())
+func signedText(r *http.Request, host string) string {
+	return fmt.Sprintf("health check %t %s %s %s", IsMarked(r), host, r.Method, r.URL.RequestURI())
 }
 
-// sign adds the signature to the request of x, and hides it in diagnoses.
+// sign adds the signature to the request of x.
 func (p *NetProber) sign(x *exchange, r *http.Request) {
 	if p.opt.Sign != nil {
-		signature := p.opt.Sign(signedText(r.Method, r.URL, r.Header))
-		r.Header.Set(headerSignature, signature)
-		x.secrets = append(slices.Clip(x.secrets), signature)
+		host := hostOnly(r.Host)
+		x.signature = p.opt.Sign(signedText(r, host))
+		r.Header.Set(headerSignature, x.signature+" "+host)
 	}
 }
 
-// IsSigned reports whether r is a probe whose signature verify accepts. See ProberOptions.Sign.
-func IsSigned(r *http.Request, verify func(text, signature string) bool) bool {
-	signature := r.Header.Get(headerSignature)
-	return signature != "" && verify(signedText(r.Method, r.URL, r.Header), signature)
+// SignedHost returns the host that a probe is meant for, if verify accepts its signature. See ProberOptions.Sign.
+func SignedHost(r *http.Request, verify func(text, signature string) bool) (host string, ok bool) {
+	signature, host, found := strings.Cut(r.Header.Get(headerSignature), " ")
+	return host, found && verify(signedText(r, host), signature)
 }
+
+// IsMarked reports whether a request claims to be the probe of a gateway.
+func IsMarked(r *http.Request) bool { return r.Header[headerProbe] != nil }

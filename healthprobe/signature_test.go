@@ -24,7 +24,8 @@ func TestSignatureCoversOnlyTheProbe(t *testing.T) {
 	check := Check{Protocol: HTTP, Port: at.Port(), Path: "/ready?db=1", Timeout: time.Minute}
 	diagnosis := NewNetProber(ProberOptions{Sign: sign}).Describe(t.Context(), Target{Addr: at.Addr(), Check: check})
 	probe := <-received
-	if shown := fmt.Sprint(diagnosis); strings.Contains(shown, probe.Header.Get(headerSignature)) {
+	signature, _, _ := strings.Cut(probe.Header.Get(headerSignature), " ")
+	if shown := fmt.Sprint(diagnosis); strings.Contains(shown, signature) {
 		t.Errorf("the diagnosis shows the signature: %s", shown)
 	}
 	for name, c := range map[string]struct {
@@ -36,11 +37,12 @@ func TestSignatureCoversOnlyTheProbe(t *testing.T) {
 		"other method":   {func(r *http.Request) { r.Method = http.MethodDelete }, false},
 		"other path":     {func(r *http.Request) { r.URL.Path = "/redeem" }, false},
 		"other query":    {func(r *http.Request) { r.URL.RawQuery = "db=2" }, false},
+		"other host":     {func(r *http.Request) { r.Header.Set(headerSignature, signature+" a.test") }, false},
 		"marked":         {func(r *http.Request) { r.Header.Set(headerProbe, "1") }, false},
 	} {
 		r := probe.Clone(t.Context())
 		c.change(r)
-		if got := IsSigned(r, verify); got != c.want {
+		if _, got := SignedHost(r, verify); got != c.want {
 			t.Errorf("%s: got %t, want %t", name, got, c.want)
 		}
 	}

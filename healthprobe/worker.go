@@ -28,7 +28,7 @@ const (
 func (m *Monitor) launch(w *watch) {
 	now, t := time.Now(), &w.target
 	w.plan = newSchedule(m.opt.Node, cmp.Or(t.Shared, t.ID), t.Check.Interval, t.Check.Gateway, now)
-	if !m.firstProbes.admit(w.server(), cmp.Or(t.Shared, t.ID), now) {
+	if !m.firstProbes.admit(t, now) {
 		w.plan.early = time.Time{}
 	}
 	w.slot = w.plan.next(now)

@@ -69,8 +69,8 @@ func ParseProxyChain(
 		}
 	}
 	o.Scheme = schemeOf([]string{stated}, 0, o.Scheme)
-	// If the two headers disagree, one is from the client, and http grants less.
-	if sets("X-Forwarded-Proto") && !strings.EqualFold(stated, "http") {
+	// Unless Forwarded is listed, either header may be from the client, and http grants less.
+	if decided := strings.EqualFold(stated, "http") || stated != "" && sets("Forwarded"); !decided && sets("X-Forwarded-Proto") {
 		o.Scheme = schemeOf(lastElements(h["X-Forwarded-Proto"]), skipped, o.Scheme)
 	}
 	if host := h["X-Forwarded-Host"]; len(host) == 1 && sets("X-Forwarded-Host") {

@@ -22,7 +22,7 @@ type Guard struct {
 // Range is the strings from From up to, but not including, To.
 type Range struct{ From, To string }
 
-// redirects is the Test of a redirect. Its requests reach no backend, but it may reveal a signed URL.
+// redirects is the Test of a redirect. It counts as a guard because its requests reach no backend.
 const redirects = "redirect"
 
 // afterAll sorts after every address and every text.

@@ -2,7 +2,6 @@ package serve
 
 import (
 	"context"
-	"net/http"
 	"slices"
 	"time"
 
@@ -12,7 +11,6 @@ import (
 	"meridian/gateway"
 	"meridian/gateway/pipeline"
 	"meridian/gateway/stats"
-	"meridian/healthprobe"
 	"meridian/node/base"
 	"meridian/node/base/lifecycle"
 	"meridian/node/base/members/nodereport"
@@ -58,12 +56,11 @@ func newGateway(b *base.Stage, st *state.Stage, d *declare.Stage, o *observe.Sta
 	router := relay.New(relay.Options{
 		Node: c.Name, Location: c.Location, Config: c.Gateway, Clustered: gossipKeyFile(c) != "", Live: live,
 		Steering: dc.Gates.Decisions, Peers: b.Members, Leaving: b.Self.Leaving, Readiness: o.Readiness.State,
-		MayShareAddress: address.MayShare, Random: b.System.Random("relay"),
+		MayShareAddress: address.MayShare, Random: b.System.Random("relay"), Verify: b.GossipKeys.Verify,
 	})
 	sockets := edge.New(edge.Options{
 		Node: c.Name, Location: c.Location, Config: c.Gateway, Live: live, APIs: apis, Router: router, Address: address,
 		Peers: b.Members, Group: b.Group, Startup: b.Startup, Logger: b.Log, Registerer: b.Registry,
-		IsHealthCheck: func(r *http.Request) bool { return healthprobe.IsSigned(r, b.GossipKeys.Verify) },
 		CatchUp: func(ctx context.Context) {
 			counts.CatchUp(ctx)
 			apis.ReplayPurges()

@@ -3,7 +3,6 @@ package edge
 import (
 	"context"
 	"log/slog"
-	"net/http"
 	"slices"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -42,8 +41,6 @@ type Options struct {
 	Address *advertise.Address
 	Peers   *members.Members
 	CatchUp func(context.Context) // fetches the quota counters of other gateways
-
-	IsHealthCheck func(*http.Request) bool // see gateway.Options
 
 	Group      *lifecycle.Group
 	Startup    *startup.Starter

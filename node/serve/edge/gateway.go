@@ -50,7 +50,7 @@ func (ed *Edge) OpenGateway(g GatewayOptions) (err error) {
 		Node: ed.opts.Node, Location: string(ed.opts.Location), NotReady: ed.opts.Router.NotReady, Restrict: ed.opts.Router.Restrict,
 		Relayed: ed.apis.Invalidate, HasAPI: ed.apis.HasAPI, Stranded: ed.Stranded, ActivityOf: g.ActivityOf, Routed: g.Routed,
 		Random: g.Random, ServedNames: ed.servedNames, OpenFiles: fdlimit.Get(),
-		IsHealthCheck: ed.opts.IsHealthCheck, TrustedHeaders: c.TrustedProxyHeaders,
+		IsHealthCheck: ed.opts.Router.IsHealthCheck, TrustedHeaders: c.TrustedProxyHeaders,
 		Limits: c.Limits, Trusted: c.TrustedProxies, Redirect: c.Redirect, ProfileOf: ed.countedProfile, GateOf: g.GateOf,
 		Logger: ed.opts.Logger.With("component", "gateway"), Registerer: ed.opts.Registerer, Issued: g.Issued, MutualTLS: ed.mutualTLS,
 	}

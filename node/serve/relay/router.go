@@ -33,9 +33,10 @@ type Options struct {
 	Clustered bool
 	Live      func() *snapshot.Live
 	Peers     Peers
-	Leaving   func() bool                // reports whether this node is shutting down
-	Readiness func() *readiness.State    // if nil, no node stands aside
-	Steering  func() *steering.Decisions // if nil, no request is steered
+	Leaving   func() bool                       // reports whether this node is shutting down
+	Readiness func() *readiness.State           // if nil, no node stands aside
+	Steering  func() *steering.Decisions        // if nil, no request is steered
+	Verify    func(text, signature string) bool // checks the signature of a probe
 	// MayShareAddress reports whether a node may be behind the same load balancer as this one.
 	MayShareAddress func(*intent.Node) bool
 

@@ -2,12 +2,15 @@ package relay
 
 import (
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"net/netip"
 	"testing"
 
 	"meridian/cluster/intent"
 	"meridian/configs/nodefile"
 	"meridian/gateway/disposition"
+	"meridian/node/base/members"
 	"meridian/node/nodetest"
 	"meridian/node/state/publisher"
 	"meridian/node/state/snapshot"
@@ -54,4 +57,40 @@ func TestArrive(t *testing.T) {
 			t.Errorf("%s: got %s, want %s", tt.name, got, tt.want)
 		}
 	}
+}
+
+func TestIsHealthCheck(t *testing.T) {
+	rt := routerAt(nodetest.Live(t, regionsDocument()+`
+  - {name: shop, trafficRoutingMethod: Priority, endpoints: [{name: a, location: westus2}]}
+  - {name: blog, trafficRoutingMethod: Priority, endpoints: [{name: a, location: westus2}]}
+`), "westus2", false)
+	rt.opts.Verify = func(_, signature string) bool { return signature == "valid" }
+	for _, c := range []struct {
+		signature, peerVersion string
+		want                   bool
+	}{
+		{"valid shop.gtm.test", "0.7.0", true},
+		{"valid blog.gtm.test", "0.7.0", false},
+		{"forged shop.gtm.test", "0.7.0", false},
+		{"", "0.7.0", false},
+		{"", "0.6.0", true},
+	} {
+		rt.opts.Peers = peerOfVersion{version: c.peerVersion}
+		r := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "http://shop.gtm.test:80/ready", nil)
+		r.Header = http.Header{"Meridian-Probe": {"1"}, "Meridian-Signature": {c.signature}}
+		if got := rt.IsHealthCheck(r); got != c.want {
+			t.Errorf("%+v: got %t", c, got)
+		}
+	}
+}
+
+type peerOfVersion struct {
+	Peers
+	version string
+}
+
+func (p peerOfVersion) Reachable() []members.Registration {
+	var peer members.Registration
+	peer.Version = p.version
+	return []members.Registration{peer}
 }
