@@ -118,16 +118,31 @@ func GrantsAccess(b, next *configs.Bundle) bool {
 	}
 	before := providersOf(b)
 	for settings, rules := range providersOf(next) {
-		remaining := before[settings]
-		for _, rule := range rules { // their order matters
-			i := slices.IndexFunc(remaining, func(r configs.AccessRuleDocument) bool { return reflect.DeepEqual(r, rule) })
-			if i < 0 {
-				return true
-			}
-			remaining = remaining[i+1:]
+		if !onlyRemoves(before[settings], rules) {
+			return true
 		}
 	}
 	return false
+}
+
+// onlyRemoves reports whether kept is a part of the rules before. The first matching rule decides a role, so no
+// removed rule may have hidden one that gives more.
+func onlyRemoves(before, kept []configs.AccessRuleDocument) bool {
+	var removed []configs.AccessRuleDocument
+	for _, rule := range kept {
+		i := slices.IndexFunc(before, func(r configs.AccessRuleDocument) bool { return reflect.DeepEqual(r, rule) })
+		if i < 0 {
+			return false
+		}
+		removed, before = append(removed, before[:i]...), before[i+1:]
+		hid := func(r configs.AccessRuleDocument) bool {
+			return r.Role != rule.Role && rule.Role != "viewer" && (r.Role != "admin" || r.Profiles != nil)
+		}
+		if slices.ContainsFunc(removed, hid) {
+			return false
+		}
+	}
+	return true
 }
 
 // providersOf returns the rules of each identity provider, keyed by all its other settings.

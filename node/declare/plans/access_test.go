@@ -22,6 +22,7 @@ func TestExpiringCallerGrantsNoAccess(t *testing.T) {
 		"unchanged":     {access, false},
 		"fewer rules":   {replace(admins, ""), false},
 		"no providers":  {"", false},
+		"hidden rule":   {replace(viewers, ""), true},
 		"another rule":  {access + strings.Replace(admins, "[a]", "[b]", 1), true},
 		"higher role":   {replace("viewer", "operator"), true},
 		"another order": {replace(viewers+admins, admins+viewers), true},

@@ -120,13 +120,13 @@ func assemble(o *Options, loads *prometheus.CounterVec) *Plans {
 		o: o, role: pl.Role, syncer: pl.Syncer, file: pl.file, owners: pl.Ownership,
 		failures: pl.Failures, submits: submits, removals: pl.removals,
 	}
-	pl.restorer = &restorer{o: o, history: history, changes: changes}
 	pl.Editor = &Editor{o: o, role: pl.Role, syncer: pl.Syncer, changes: changes}
 	pl.Archive = &Archive{o: o, history: history, syncer: pl.Syncer}
 	pl.Status = &Status{
 		o: o, history: history, role: pl.Role, file: pl.file,
 		failures: pl.Failures, checks: checks, loader: pl.Loader,
 	}
+	pl.restorer = &restorer{o: o, history: history, changes: changes, status: pl.Status}
 
 	callCompile.Handle(o.RPC, peers.handleCompile)
 	callPing.Handle(o.RPC, func(context.Context, cluster.NodeID, rpc.None) (rpc.None, error) { return rpc.None{}, nil })

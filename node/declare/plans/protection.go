@@ -55,26 +55,33 @@ func confirmation(o *Options, active, g *snapshot.Generation) string {
 	return ""
 }
 
-// restoreConfirmation says whom restoring or dismissing a superseded plan lets in, once this node has its document.
-func (st *Status) restoreConfirmation(v intent.PlanVersion) string {
+// supersededComparison describes a superseded plan in relation to the active one.
+type supersededComparison struct {
+	active       string // the hash of the active plan
+	confirmation string // says whom restoring or dismissing it lets in
+	protectsMore bool
+}
+
+// compareSuperseded returns the zero value until this node has the document of the plan.
+func (st *Status) compareSuperseded(v intent.PlanVersion) (out supersededComparison) {
 	l := st.o.Publisher.Load()
-	type result struct{ active, text string }
-	if last, known := st.confirmations.Load(v.Hash); known && last.(result).active == planHash(l) {
-		return last.(result).text
+	if last, known := st.confirmations.Load(v.Hash); known && last.(supersededComparison).active == planHash(l) {
+		return last.(supersededComparison)
 	}
 	kept, err := st.history.Read(v)
 	if err != nil || l == nil {
-		return ""
+		return out
 	}
-	text := ""
-	if g, err := st.o.Compiler.Compile(kept.Bundle, kept.Source, v, l.GenerationOrNil()); err == nil {
-		text = confirmation(st.o, l.GenerationOrNil(), g)
+	if g, err := st.o.Compiler.Compile(kept.Bundle, kept.Source, v, l.Generation); err == nil {
+		out.confirmation = confirmation(st.o, l.Generation, g)
 		if lost := openings(st.o, g, l.Generation); len(lost) > 0 {
-			text += ". Dismissing it lets more clients in: " + listOpenings(lost)
+			out.confirmation += ". Dismissing it lets more clients in: " + listOpenings(lost)
+			out.protectsMore = true
 		}
 	}
-	st.confirmations.Store(v.Hash, result{planHash(l), text})
-	return text
+	out.active = planHash(l)
+	st.confirmations.Store(v.Hash, out)
+	return out
 }
 
 func listOpenings(opened []string) string {

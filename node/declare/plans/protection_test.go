@@ -57,7 +57,7 @@ func TestAdviceConfirmsAnOpening(t *testing.T) {
 	n.mustLoad(t, openAPI()+"  subscriptionRequired: true\n")
 	first := n.Status.history.Entries()[0].Version()
 	const want = " --bypass protection. That lets more clients in: API all would lose its subscription key"
-	if got := n.Status.restoreConfirmation(first); got != want {
+	if got := n.Status.compareSuperseded(first).confirmation; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -147,7 +147,7 @@ func (st *Status) ReportProblems(add problems.Add) {
 	}
 	for _, p := range st.history.Unresolved() {
 		add(catalogue.PlanSuperseded, "plan/"+planhead.ShowVersion(p.Version()).Text, "%s%s",
-			planstore.DescribeSuperseded(p), st.restoreConfirmation(p.Version()))
+			planstore.DescribeSuperseded(p), st.compareSuperseded(p.Version()).confirmation)
 	}
 	if f := st.failures.fork(); f != nil {
 		add(catalogue.PlanFork, "plan", "two nodes acted as primary and committed different plans as version %s. "+

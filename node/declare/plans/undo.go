@@ -21,7 +21,7 @@ import (
 func checkAccess(active, next *configs.Bundle, o changeRequest) error {
 	if o.Terms.Expiring && plandiff.GrantsAccess(active, next) {
 		return api.Errorf(api.NotPermitted, "the credential of %s expires, so it can only remove rules and providers "+
-			"from the access section (%s). To make this change, %s",
+			"from the access section, and only if nobody gains a role (%s). To make this change, %s",
 			o.Terms.By, strings.Join(plandiff.AccessChanges(active, next), "; "), api.UsePermanentCredential)
 	}
 	if o.To == "" || slices.Contains(o.Terms.Bypass, catalogue.CheckAccess) {
@@ -52,7 +52,7 @@ func (ck *checker) allowUndo(p *proposal, g *snapshot.Generation) {
 
 // isUrgent reports whether p is a valid rollback that would have to wait for another load.
 func (sb *submitter) isUrgent(p proposal) bool {
-	if p.urgent || !p.rollback || len(sb.lock.slot) == 0 {
+	if p.urgent || !p.rollback || p.by == restoredBy || len(sb.lock.slot) == 0 {
 		return p.urgent
 	}
 	_, err := p.amend(sb.o.Publisher.Load())
