@@ -63,9 +63,12 @@ type APIDocument struct {
 	// operation, such as /a%2Fb for /a/b. With refuse, the request gets status 400. With
 	// asWritten, it is forwarded unchanged. Default: refuse.
 	AmbiguousPaths string `json:"ambiguousPaths,omitempty" rule:"enum=refuse|asWritten"`
-	// Whether a GET or HEAD request that fails or stalls is sent once more, to another pool member or
-	// location. It needs steering: apply. Turn it off if such requests have side effects. Default: true.
+	// Whether a GET or HEAD request is sent once more, to another pool member or location, if its server fails or
+	// hangs as a whole. It needs steering: apply. Turn it off if such requests have side effects. Default: true.
 	SecondAttempt *bool `json:"secondAttempt,omitempty"`
+	// Whether a PUT, a DELETE or a request with an Idempotency-Key header is sent again if it got no response.
+	// Set it only if all backends, in all regions, recognize a repeated write. Default: false.
+	ResendWrites bool `json:"resendWrites,omitempty"`
 	// Whether requests need the key of an active subscription that covers this API.
 	// Default: false.
 	SubscriptionRequired *bool `json:"subscriptionRequired,omitempty"`

@@ -82,7 +82,7 @@ func (c *apiCompiler) api(d *APIDocument, i int, p *yamldoc.Path) {
 	} else if !out.ForwardsAnyHost {
 		out.Hosts = c.hostPatterns(d.Hosts, p.Key("hosts"))
 	}
-	out.SecondAttempt = yamldoc.Or(d.SecondAttempt, true)
+	out.SecondAttempt, out.ResendWrites = yamldoc.Or(d.SecondAttempt, true), d.ResendWrites
 	out.Access = c.access(d, p)
 	c.policies.options.Subscriptions = out.ChecksKeys()
 	c.claimRoute(&out, i, p)

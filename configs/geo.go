@@ -29,18 +29,14 @@ type Learning struct {
 	Beacon      bool
 }
 
-// Defaults of Learning.
-const (
-	defaultExplorationPercent = 2
-	defaultLearnInterval      = 15 * time.Second
-)
+const defaultLearnInterval = 15 * time.Second
 
 // learning reads the settings for latency measurement.
 func (c *compiler) learning() {
 	d := &c.doc.Geo
 	c.out.Learning = Learning{
 		Mode:        cmp.Or(LearnMode(d.Learn), LearnApply),
-		Exploration: yamldoc.Or(d.ExplorationPercent, defaultExplorationPercent) / 100,
+		Exploration: yamldoc.Or(d.ExplorationPercent, 0) / 100,
 		Interval:    c.r.DurationOr(d.LearnInterval, defaultLearnInterval, time.Second, time.Hour, yamldoc.Top("geo").Key("learnInterval")),
 		Beacon:      d.Beacon,
 	}

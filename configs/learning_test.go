@@ -15,9 +15,9 @@ func TestLearningKeys(t *testing.T) {
 		want     configs.Learning
 		explores float64
 	}{
-		{"{learn: observe}", configs.Learning{Mode: configs.LearnObserve, Exploration: 0.02, Interval: 15 * time.Second}, 0},
-		{"{learn: off}", configs.Learning{Mode: configs.LearnOff, Exploration: 0.02, Interval: 15 * time.Second}, 0},
-		{"{}", configs.Learning{Mode: configs.LearnApply, Exploration: 0.02, Interval: 15 * time.Second}, 0.02},
+		{"{learn: observe}", configs.Learning{Mode: configs.LearnObserve, Interval: 15 * time.Second}, 0},
+		{"{learn: off}", configs.Learning{Mode: configs.LearnOff, Interval: 15 * time.Second}, 0},
+		{"{}", configs.Learning{Mode: configs.LearnApply, Interval: 15 * time.Second}, 0},
 		{"{learn: apply, explorationPercent: 0}", configs.Learning{Mode: configs.LearnApply, Interval: 15 * time.Second}, 0},
 		{"{learn: apply, explorationPercent: 0.5, learnInterval: 1m}", configs.Learning{Mode: configs.LearnApply, Exploration: 0.005, Interval: time.Minute}, 0.005},
 	} {

@@ -162,8 +162,8 @@ type GeoDocument struct {
 	// measurements. Default: apply.
 	Learn string `json:"learn,omitempty" rule:"enum=off|observe|apply"`
 	// With learn: apply, the percentage of answers that send a client to a location that may be faster but has
-	// not been measured yet. 0 disables exploration. meridian simulate includes these answers, but a plan's
-	// answer changes do not. Default: 2.
+	// not been measured yet, where its session may be unknown. meridian simulate includes these answers, but a
+	// plan's answer changes do not. Default: 0.
 	ExplorationPercent *float64 `json:"explorationPercent,omitempty" rule:"min=0,max=50"`
 	// How often the learned latency table is updated, between 1s and 1h. A large table is
 	// updated less often. Default: 15s.

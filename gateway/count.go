@@ -12,13 +12,16 @@ import (
 	"meridian/gateway/clientconn"
 	"meridian/gateway/disposition"
 	"meridian/gateway/stats"
+	"meridian/gateway/wire/grpcwire"
 	"meridian/routing"
+	"meridian/routing/outlier"
 )
 
 // count reports a finished exchange to the statistics, steering, the access log and its connection.
 func (x *exchange) count() {
 	g, now := x.g, time.Now()
 	r := x.summary(now)
+	x.endMeasurement(&r, now)
 	g.stats.Count(&r)
 	if x.grpc != nil {
 		g.stats.GRPCCalls[x.grpc.code].Add(1)
@@ -26,7 +29,6 @@ func (x *exchange) count() {
 	if x.outcome.IsTraffic() && g.opts.ProfileOf != nil {
 		x.countForProfile(&r)
 	}
-	x.endMeasurement(now, r.Aborted, r.Failed)
 	if x.outcome.IsTraffic() {
 		g.access.Add(now, r.Status >= http.StatusInternalServerError, func(w *accesslog.Line) { x.logFields(w, r.Took) })
 	}
@@ -100,7 +102,23 @@ func (x *exchange) summary(now time.Time) stats.Request {
 		r.Aborted = (x.interrupted || x.w.failed) && x.clientGone()
 		r.Failed = !r.Aborted && (x.interrupted || r.Status >= http.StatusInternalServerError && x.outcome.IsTraffic())
 	}
+	r.Result = x.classify(&r)
 	return r
+}
+
+// classify decides what a finished request says about its service, for steering, trials, alerts and drills.
+// A response that is cut short has failed, whatever its status.
+func (x *exchange) classify(r *stats.Request) outlier.Result {
+	result := outlier.ResultOf(r.Status)
+	switch {
+	case result == outlier.Ignored, x.reason == ReasonSlowBody, x.reason == ReasonSlowClient, x.reason == ReasonBadBody:
+		return outlier.Ignored // the client is to blame
+	case r.Aborted && x.w.status == 0, r.Status == grpcwire.Cancelled.HTTPStatus() && !x.responded:
+		return outlier.Cancelled
+	case r.Failed:
+		return outlier.Failed
+	}
+	return result
 }
 
 // ArrivedLate counts a layer 4 connection that arrives at a disabled location or node

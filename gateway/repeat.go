@@ -20,7 +20,6 @@ import (
 type Repeats struct {
 	Budget repeat.Budget
 	Stalls repeat.Stalls
-	Pairs  outlier.Pairs
 	State  atomic.Pointer[outlier.State] // steering's decision about this location; never nil
 }
 
@@ -32,7 +31,8 @@ type repetition struct {
 	repeats    *Repeats // nil if steering may not move the request
 	repeatedAt *Peer    // holds a relay slot until EndRepeat
 	isRepeat   bool     // a peer has sent the request as a second attempt
-	followed   bool     // see outlier.Pairs
+	diverted   bool     // a write that outlier.Outage has sent elsewhere
+	leaves     bool     // the location fails, so the second attempt may go to another
 	rescued    bool
 }
 
@@ -42,31 +42,32 @@ func (x *exchange) repeatable() bool {
 	return reads && x.body == nil && x.headerValues[slotUpgrade] == ""
 }
 
-// follows reports whether the request goes where second attempts succeed.
-func (x *exchange) follows() bool {
-	return x.repeats != nil && !x.arrival.Relayed && !x.repeatable() &&
-		x.repeats.Pairs.Follows(x.repeats.State.Load(), x.start)
+func (x *exchange) outage() *outlier.Outage { return &x.gate.Meters().Stayed.Outage }
+
+// divert reports whether the request goes where second attempts succeed.
+func (x *exchange) divert() bool {
+	diverts := x.repeats != nil && !x.arrival.Relayed && x.outage().Diverts(x.repeats.State.Load(), x.repeatable(), x.start)
+	x.diverted = diverts && !x.repeatable()
+	return diverts
 }
 
 // StallAfter implements record.Repeater.
-func (x *exchange) StallAfter() time.Duration { return x.repeats.Stalls.After() }
-
-// Patience implements record.Repeater.
-func (x *exchange) Patience() time.Duration { return x.repeats.Stalls.Patience(x.r.URL) }
+func (x *exchange) StallAfter() time.Duration { return x.gate.Meters().Stayed.StallAfter(x.start) }
 
 // BeginRepeat implements record.Repeater.
-func (x *exchange) BeginRepeat(stalled bool) bool {
-	r := x.repeats
-	if record.HasConnectionAuth(x.r.Header) || stalled && !r.Stalls.IsUnusual(x.r, x.start) {
+func (x *exchange) BeginRepeat(stalled, needed bool) bool {
+	r, s, now := x.repeats, &x.record.Steering, x.now()
+	if record.HasConnectionAuth(x.r.Header) || stalled && !r.Stalls.IsUnusual(x.r, s.Route, now) {
 		return false
 	}
-	return r.Budget.Begin(r.Pairs.KeepsFailing() || stalled && r.Stalls.SilentSince(x.start))
+	x.leaves = x.measured.Fail(stalled, now) && (x.outage().Failing(now) || r.State.Load().AllowsRepeats(s.Session))
+	return (needed || x.leaves) && r.Budget.Begin()
 }
 
 // RepeatElsewhere implements record.Repeater.
 func (x *exchange) RepeatElsewhere(ctx context.Context, f record.Failover) (_ *http.Response, sent bool) {
 	d := x.route.Then(disposition.Failed)
-	if d.Action != disposition.PreferRelay || x.route.Activity != nil || !x.repeats.State.Load().AllowsRepeats() {
+	if d.Action != disposition.PreferRelay || x.route.Activity != nil || !x.leaves || x.repeats.State.Load().Strained {
 		return nil, false
 	}
 	peers := x.alternatives(d.Reason, f.CanServe)
@@ -99,7 +100,7 @@ func (x *exchange) EndRepeat(r *record.Repeat) {
 		return
 	}
 	x.record.Attempts++
-	x.repeats.Pairs.Repeated(r.Result, now)
+	x.outage().Repeated(r.Result, now)
 	x.gate.Meters().Moved.Count(r.Result, x.arrival.Client.Addr(), now)
 	if !x.rescued {
 		x.returnRelaySlot()
@@ -116,10 +117,7 @@ func (x *exchange) countRescued(r *record.Repeat, now time.Time) {
 	if r.Stalled {
 		result = outlier.Cancelled
 	}
-	if x.measured.End(result, now); !r.Relayed { // the location has served it after all
-		result = outlier.Succeeded
-	}
-	x.repeats.Pairs.Served(result, true, x.start, now)
+	x.measured.End(result, now)
 	if x.g.opts.ProfileOf != nil {
 		name, _ := x.g.opts.ProfileOf(x.arrival.Host)
 		at := routing.LocationName(cmp.Or(r.Region, x.g.opts.Location))
@@ -129,14 +127,16 @@ func (x *exchange) countRescued(r *record.Repeat, now time.Time) {
 
 // learn records the result of a finished request for later second attempts.
 func (x *exchange) learn(result outlier.Result, now time.Time) {
-	switch r := x.repeats; {
+	switch r, route := x.repeats, x.record.Steering.Route; {
 	case r == nil, x.rescued:
-	case x.followed:
-		r.Pairs.Followed(result, now)
-	case x.failover == nil && x.record.Attempts > 0:
-		r.Pairs.Served(result, x.repeatable(), x.start, now)
-		if x.repeatable() && !r.Pairs.Rescues() {
-			r.Stalls.Learn(x.r.URL, x.start, x.record.BackendTime, result == outlier.Succeeded)
+	case x.diverted:
+		x.outage().Diverted(result)
+	case x.failover != nil || x.record.Attempts == 0:
+	case x.record.BackendTime < x.StallAfter():
+		if result == outlier.Succeeded {
+			r.Stalls.Responded(route)
 		}
+	case !x.outage().Doubted() && !x.outage().RescuedSince(x.start):
+		r.Stalls.Waited(route, now)
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"meridian/gateway/disposition"
 	"meridian/gateway/record"
 	"meridian/gateway/stats"
-	"meridian/gateway/wire/grpcwire"
 	"meridian/routing/outlier"
 )
 
@@ -16,7 +15,8 @@ import (
 type Gate interface {
 	// Admit returns disposition.Avoided or disposition.Full if a request should be moved, and
 	// otherwise 0. If movable is false, it only counts the request against the capacity.
-	Admit(now time.Time, client netip.Addr, movable bool) disposition.Facts
+	// A request that may belong to a session is moved only if it would probably fail.
+	Admit(now time.Time, client netip.Addr, movable, session bool) disposition.Facts
 	// HasRoom reports whether the capacity allows a peer's second attempt, and counts it if so.
 	HasRoom(now time.Time) bool
 	// Repeats returns nil unless steering may begin to move requests.
@@ -48,7 +48,7 @@ func (x *exchange) findGate() {
 
 // steer begins measuring a request that is about to be served here, and reports whether it was
 // relayed instead. No backend has seen the request yet, so any request can be relayed.
-// The exception is NTLM and Negotiate, which authenticate a connection. Session affinity is ignored.
+// The exception is NTLM and Negotiate, which authenticate a connection.
 func (x *exchange) steer() bool {
 	x.record.Steering.Client = x.arrival.Client.Addr()
 	if x.gate == nil {
@@ -60,33 +60,35 @@ func (x *exchange) steer() bool {
 	if x.body != nil && x.grpc == nil { // a gRPC stream can wait for the client and the backend at the same time
 		upload = &x.body.stall
 	}
+	route, session := outlier.RouteOf(x.r.URL), x.r.Header["Cookie"] != nil
 	if x.isRepeat && !x.gate.HasRoom(x.start) {
 		return x.fail(ReasonOverload)
 	}
-	if fact := x.admit(); fact != 0 {
+	if fact := x.admit(session); fact != 0 {
 		d := x.route.Then(fact)
 		moved := &meters.Overflowed
 		if d.Reason.Avoids() {
 			moved = &meters.Moved
 		}
 		moved.Begin(&x.measured, client, x.start, timed)
-		x.measured.Exclude(upload)
+		x.measured.Describe(route, upload)
 		pinned := x.conn.Pinned() || record.HasConnectionAuth(x.r.Header)
 		if !pinned && x.tryRelay(d, record.Failover{}) {
 			return true
 		}
 		x.measured.End(outlier.Ignored, x.start)
-		x.gate.Admit(x.start, client, false)
-		x.followed = false
+		x.gate.Admit(x.start, client, false, session)
+		x.diverted = false
 	}
 	served := &meters.Stayed
 	if x.arrival.Relayed {
 		served = &meters.Received
 	}
 	served.Begin(&x.measured, client, x.start, timed)
-	x.measured.Exclude(upload)
+	x.measured.Describe(route, upload)
 	x.record.Steering = record.Steering{
-		Apply: x.gate.Applies(), Limited: x.gate.Limited(), Untimed: !timed, Client: client, Location: &x.measured, Upload: upload,
+		Apply: x.gate.Applies(), Limited: x.gate.Limited(), Untimed: !timed, Session: session,
+		Client: client, Route: route, Location: &x.measured, Upload: upload,
 	}
 	if x.repeats != nil && x.repeatable() {
 		x.record.Steering.Repeater = x
@@ -94,43 +96,34 @@ func (x *exchange) steer() bool {
 	return false
 }
 
-// admit is like Gate.Admit, but also follows the results of second attempts.
-func (x *exchange) admit() disposition.Facts {
+// admit is like Gate.Admit, but also moves the requests of an outage.
+func (x *exchange) admit(session bool) disposition.Facts {
 	if x.isRepeat {
 		return 0
 	}
-	x.repeats = x.gate.Repeats()
-	if x.followed = x.follows(); x.followed {
+	if x.repeats = x.gate.Repeats(); x.divert() {
 		return disposition.Avoided
 	}
-	return x.gate.Admit(x.start, x.arrival.Client.Addr(), !x.arrival.Relayed)
+	return x.gate.Admit(x.start, x.arrival.Client.Addr(), !x.arrival.Relayed, session)
 }
 
-// endMeasurement counts a finished exchange for steering.
-// A relayed request counts where it was served. Successful responses from the cache or a policy are left out.
-// A response that is cut short counts as failed, whatever its status.
-func (x *exchange) endMeasurement(now time.Time, aborted, failed bool) {
+// endMeasurement counts a finished exchange for steering, and sets r.Confined. A relayed request counts where
+// it was served. Successful responses from the cache or a policy are left out.
+func (x *exchange) endMeasurement(r *stats.Request, now time.Time) {
 	if x.gate == nil {
 		return
 	}
 	if x.outcome == stats.OutcomeRelayed && !x.route.Reason.Steered() {
 		x.gate.Relayed()
 	}
-	status := x.effectiveStatus()
-	result := outlier.ResultOf(status)
+	result := r.Result
 	switch {
-	case result == outlier.Ignored, x.reason == ReasonSlowBody, x.reason == ReasonSlowClient, x.reason == ReasonBadBody:
-		result = outlier.Ignored // the client is to blame
-	case aborted && x.w.status == 0, status == grpcwire.Cancelled.HTTPStatus() && !x.responded:
-		result = outlier.Cancelled
-	case failed:
-		result = outlier.Failed
-	case x.failover != nil || x.record.Attempts > 0:
+	case x.failover != nil || x.record.Attempts > 0, result == outlier.Failed, result == outlier.Cancelled:
 	case result == outlier.Rejected: // by a policy, as it would be after a move
 		result = outlier.Denied
-	default: // a policy or the cache has responded
+	default:
 		result = outlier.Ignored
 	}
-	x.measured.End(result, now)
+	r.Confined = x.measured.End(result, now)
 	x.learn(result, now)
 }

@@ -20,7 +20,7 @@ type fixedGate struct {
 	meters outlier.Meters
 }
 
-func (g *fixedGate) Admit(_ time.Time, _ netip.Addr, movable bool) disposition.Facts {
+func (g *fixedGate) Admit(_ time.Time, _ netip.Addr, movable, _ bool) disposition.Facts {
 	if movable {
 		return g.why
 	}

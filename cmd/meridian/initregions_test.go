@@ -60,11 +60,11 @@ func TestInitTiedToRegion(t *testing.T) {
 			[]string{single, "endpoints:\n      - {name: westeurope,", "starting with westeurope", "without backends"},
 			[]string{"{name: westus2, location"},
 		},
-		{twoBackends, nil, []string{"steering:", "singleActive", "explorationPercent: 0"}},
+		{twoBackends, nil, []string{"steering:", "singleActive", "exploration"}},
 		{
 			twoBackends + " --tied-to-region=yes",
-			[]string{"steering: observe", "explorationPercent: 0", "--routing-method Priority"},
-			[]string{"\n    singleActive", "exploration sends", "balance"},
+			[]string{"steering: observe", "--routing-method Priority"},
+			[]string{"\n    singleActive", "exploration", "balance"},
 		},
 		{twoBackends + " --tied-to-region=yes --backend=westus2=http://10.0.1.6", []string{"balance: hash"}, nil},
 	} {

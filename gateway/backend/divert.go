@@ -16,14 +16,15 @@ func (x *callState) steered() bool {
 }
 
 // divert returns the member to use after the pool has picked m. That is another member of the
-// group if m is an outlier and has had its share, or if the request follows second attempts.
+// group if m is an outlier and has had its share, or if nothing succeeds there.
 func (x *callState) divert(m *member, permit breaker.Permit, now time.Time) (*member, breaker.Permit) {
 	x.divertedFrom = nil
 	if m.stats == nil || !x.steered() || permit.Probe() {
 		return m, permit
 	}
-	follows := !x.mayRepeat() && m.stats.pairs.Follows(&m.stats.decision.Load().State, now)
-	if !follows && m.stats.valve.Admit() {
+	state := &m.stats.decision.Load().State
+	staysForSession := x.isBound(m) && !state.MostlyFails()
+	if !m.outage().Diverts(state, x.mayRepeat(), now) && (staysForSession || m.stats.valve.Admit()) {
 		return m, permit
 	}
 	s := x.selector.divertedFrom(m, x.record.Steering.Client)
@@ -34,6 +35,11 @@ func (x *callState) divert(m *member, permit breaker.Permit, now time.Time) (*me
 	m.circuit.record(permit, breaker.Outcome{Ignored: true}, now)
 	x.divertedFrom = m
 	return other, otherPermit
+}
+
+// isBound reports whether the request may belong to a session that only m knows.
+func (x *callState) isBound(m *member) bool {
+	return x.selector.session == m.session || x.selector.balance == Hash && x.record.Steering.Session
 }
 
 // divertedFrom returns the selector that chooses a replacement for m. The requests of one session

@@ -12,14 +12,14 @@ import (
 
 // measurement tracks one attempt at a member that is compared with others.
 type measurement struct {
-	out                     outboundRequest // shares the allocation
-	member                  *member
-	restricted              restricted
-	served                  outlier.Request
-	moved                   *outlier.Request // nil unless the attempt avoids an outlier
-	followed                *outlier.Pairs   // of that outlier, unless the request can be repeated
-	timed, slow, repeatable bool
-	blameless               atomic.Bool // the attempt has ended, and the member did nothing wrong
+	out                   outboundRequest // shares the allocation
+	member                *member
+	restricted            restricted
+	served                outlier.Request
+	moved                 *outlier.Request // nil unless the attempt avoids an outlier
+	diverted              *outlier.Outage  // of that outlier, unless the request can be repeated
+	timed, slow, confined bool
+	blameless             atomic.Bool // the attempt has ended, and the member did nothing wrong
 }
 
 // beginAttempt sets x.measurement and allocates the outgoing request. m may be nil.
@@ -33,7 +33,9 @@ func (x *callState) beginAttempt(m *member, now time.Time) *outboundRequest {
 		return new(outboundRequest)
 	}
 	a := &measurement{member: m, restricted: x.selector.restricted, timed: !steering.Untimed}
-	x.measurement, a.repeatable = a, x.race != nil
+	if x.measurement = a; x.race != nil {
+		x.race.first.measured = &a.served
+	}
 	raise(&m.group.comparison.used)
 	m.stats.latest.begin(now)
 	served := &m.stats.meters.Stayed
@@ -41,13 +43,13 @@ func (x *callState) beginAttempt(m *member, now time.Time) *outboundRequest {
 		served = &m.stats.meters.Received
 		a.moved = new(outlier.Request)
 		x.divertedFrom.stats.meters.Moved.Begin(a.moved, steering.Client, now, a.timed)
-		a.moved.Exclude(steering.Upload)
+		a.moved.Describe(steering.Route, steering.Upload)
 		if x.steered() && !x.mayRepeat() {
-			a.followed = &x.divertedFrom.stats.pairs
+			a.diverted = x.divertedFrom.outage()
 		}
 	}
 	served.Begin(&a.served, steering.Client, now, a.timed)
-	a.served.Exclude(steering.Upload)
+	a.served.Describe(steering.Route, steering.Upload)
 	if x.steered() {
 		raise(&m.group.comparison.steered)
 		steering.Delegate(a)
@@ -95,16 +97,15 @@ func (a *measurement) end(result outlier.Result, now time.Time) {
 	if a == nil {
 		return
 	}
-	a.served.End(result, now)
+	a.confined = a.served.End(result, now) != outlier.NotConfined
 	if a.moved != nil {
 		a.moved.End(result, now)
 	}
-	if a.followed != nil {
-		a.followed.Followed(result, now)
+	if a.diverted != nil {
+		a.diverted.Diverted(result)
 	}
-	a.member.stats.pairs.Served(result, a.repeatable, now.Add(-a.served.Latency()), now)
 	switch {
-	case result == outlier.Ignored, result == outlier.Rejected:
+	case result == outlier.Ignored, result == outlier.Rejected, a.confined:
 		a.blameless.Store(true)
 	case result == outlier.Failed, a.slow:
 		a.member.stats.latest.fail()
@@ -162,14 +163,6 @@ func (l *latestAttempts) succeed(now time.Time) {
 	if n := l.penalty.Load(); n > 0 {
 		l.penalty.CompareAndSwap(n, n-1)
 	}
-}
-
-// lastSuccess returns the zero time if there has been none.
-func (l *latestAttempts) lastSuccess() (at time.Time) {
-	if age := l.succeeded.Load(); age != 0 {
-		at = l.epoch.Add(time.Duration(age))
-	}
-	return at
 }
 
 func (l *latestAttempts) working(now time.Time, maxWait time.Duration) bool {

@@ -35,7 +35,6 @@ type memberStats struct {
 	meters    outlier.Meters
 	slowAfter atomic.Int64  // the latest result of Detector.SlowAfter
 	excluded  atomic.Uint64 // the bits of the members in Detector.Excluded
-	pairs     outlier.Pairs
 	valve     outlier.Valve
 	decision  atomic.Pointer[Outlier] // never nil
 	badSteps  atomic.Int32            // see graceSteps
@@ -191,3 +190,5 @@ func (s *memberStats) countStep(sample *outlier.Sample) {
 
 // isOutlier reports whether the member's group avoids it.
 func (m *member) isOutlier() bool { return m.stats != nil && m.stats.decision.Load().Avoided() }
+
+func (m *member) outage() *outlier.Outage { return &m.stats.meters.Stayed.Outage }

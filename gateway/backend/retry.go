@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"meridian/gateway/backend/breaker"
 	"meridian/gateway/membudget"
 )
 
@@ -30,7 +31,7 @@ func (t *Target) prepareRetries(x *callState, now time.Time) (bool, error) {
 	if t.budget == nil {
 		return false, nil
 	}
-	retryable := x.call.Retry && idempotent(x.req) && t.hasMultipleDestinations()
+	retryable := x.call.Retry && x.mayResend() && t.hasMultipleDestinations()
 	if retryable && !t.budget.configured || t.budget.configured && !x.call.IsRetry {
 		t.budget.countRequest(now)
 	}
@@ -58,14 +59,45 @@ func (c *Call) reserve(n int) bool {
 	return true
 }
 
-// idempotent reports whether r is safe to send twice, either because of its method (RFC
-// 9110 §9.2.2) or because it has an Idempotency-Key header.
-func idempotent(r *http.Request) bool {
+// mayResend reports whether the request may be sent twice. A write must be idempotent, either because of its
+// method (RFC 9110 §9.2.2) or because it has an Idempotency-Key header.
+func (x *callState) mayResend() bool {
+	r := x.req
 	switch r.Method {
-	case http.MethodGet, http.MethodHead, http.MethodOptions, http.MethodTrace, http.MethodPut, http.MethodDelete:
+	case http.MethodGet, http.MethodHead, http.MethodOptions, http.MethodTrace:
 		return len(r.Header["Upgrade"]) == 0
+	case http.MethodPut, http.MethodDelete:
+		return x.call.ResendWrites
 	}
-	return len(r.Header["Idempotency-Key"]) > 0
+	return x.call.ResendWrites && len(r.Header["Idempotency-Key"]) > 0
+}
+
+// limitResend reports whether a request that e has left without a response may be sent again, and adds the members
+// that it must not reach to x.tried. While e responds to others, the request stays in its region, and a slow one
+// is left alone.
+func (x *callState) limitResend(e *endpoint, failure error, now time.Time) bool {
+	if u := e.circuit.unresponsive.Load(); isConnectError(failure) || u != nil && u.Attempts >= maxAttempts {
+		return true
+	}
+	if failed, ok := errors.AsType[*AttemptError](failure); ok && failed.Reason == breaker.Timeout {
+		return false
+	}
+	if x.target.pool == nil {
+		return true
+	}
+	var distant uint64
+	for _, m := range x.target.pool.members {
+		if m.region != e.region {
+			distant |= m.bit
+		}
+	}
+	x.tried, x.selector.denied = x.tried|distant, x.selector.denied|distant
+	return distant == 0 || x.target.usableExcept(x.tried|x.selector.denied, now) || e.hasSeveralAddresses()
+}
+
+func (e *endpoint) hasSeveralAddresses() bool {
+	r := e.origin.current.Load()
+	return r != nil && len(r.all) > 1
 }
 
 // hasMultipleDestinations reports whether the target has more than one member or
@@ -78,8 +110,7 @@ func (t *Target) hasMultipleDestinations() bool {
 	if e == nil {
 		e = t.pool.members[0].endpoint
 	}
-	r := e.origin.current.Load()
-	return r != nil && len(r.all) > 1
+	return e.hasSeveralAddresses()
 }
 
 // allowRetry reports whether the call is retried after err, and charges the retry to

@@ -25,12 +25,14 @@ type firstAttempt struct {
 	call     *Call
 	target   *Target
 	endpoint *endpoint
-	member   *member // nil unless the target is a pool
+	member   *member          // nil unless the target is a pool
+	measured *outlier.Request // nil unless the member is compared with others
+	bound    bool             // see callState.isBound
 	repeater record.Repeater
-	start    time.Time
 }
 
-// secondAttempt sends a read again, to another member or location, after it has failed or stalled.
+// secondAttempt sends a read again, to another member or location, after it has failed or stalled
+// at a member or a location that fails as a whole.
 type secondAttempt struct {
 	record.Repeat
 	first  *firstAttempt
@@ -49,13 +51,11 @@ func (x *callState) mayRepeat() bool {
 // attemptTwice is like attempt, but returns the result of a second attempt if only that one succeeds.
 func (x *callState) attemptTwice(e *endpoint, m *member, p breaker.Permit, now time.Time,
 ) (_ *http.Response, rescued bool, _ error) {
-	// Another member may replace a session that it does not know, which is worse than a single error.
-	bound := m != nil && x.selector.session == m.session
-	if x.race = nil; !x.mayRepeat() || bound && (m.stats == nil || !m.stats.pairs.KeepsFailing()) {
+	if x.race = nil; !x.mayRepeat() {
 		res, err := x.attempt(e, m, p, now)
 		return res, false, err
 	}
-	first := firstAttempt{x.original, x.call, x.target, e, m, x.record.Steering.Repeater, x.start}
+	first := firstAttempt{x.original, x.call, x.target, e, m, nil, m != nil && x.isBound(m), x.record.Steering.Repeater}
 	x.race = &race{Context: x.req.Context(), first: first}
 	res, err := x.attempt(e, m, p, now)
 	s := x.endRace(isWorthRepeating(res, err))
@@ -71,7 +71,7 @@ func (x *callState) attemptTwice(e *endpoint, m *member, p breaker.Permit, now t
 	if s.Relayed {
 		return nil, true, record.ErrRelayed
 	}
-	if !bound {
+	if m == nil || x.selector.session != m.session {
 		x.bindSession(s.Response, s.member)
 	}
 	return s.Response, true, nil
@@ -118,7 +118,7 @@ func (x *callState) noteRepeat(s *secondAttempt) {
 	c := x.call
 	s.Region, s.Status = c.Region, c.Attempts[len(c.Attempts)-1].Status
 	if len(s.call.Attempts) > 0 {
-		s.first.member.stats.pairs.Repeated(s.Result, time.Now())
+		s.first.member.outage().Repeated(s.Result, time.Now())
 		x.target.counts.retries.Add(1)
 		if s.Response == nil { // the last attempt is the one that the client gets
 			c.Attempts = slices.Insert(c.Attempts, len(c.Attempts)-1, s.call.Attempts...)
@@ -132,7 +132,10 @@ func (x *callState) noteRepeat(s *secondAttempt) {
 
 // repeat returns a second attempt that must be run, or nil if there is to be none.
 func (f *firstAttempt) repeat(stalled bool) *secondAttempt {
-	if !f.repeater.BeginRepeat(stalled) {
+	now, m := time.Now(), f.member
+	needed := f.measured != nil && f.measured.Fail(stalled, now) &&
+		(m.outage().Failing(now) || m.stats.decision.Load().AllowsRepeats(f.bound))
+	if !f.repeater.BeginRepeat(stalled, needed) {
 		return nil
 	}
 	s := &secondAttempt{first: f, done: make(chan struct{})}
@@ -150,12 +153,8 @@ func (s *secondAttempt) run() {
 			panics.Log(f.endpoint.origin.log, "second attempt panicked", v)
 		}
 	}()
-	unproven := f.awaitProof(s.ctx)
-	if s.ctx.Err() != nil {
-		return
-	}
-	limit := time.AfterFunc(f.repeater.Patience(), s.cancel)
-	res, sent := s.send(unproven)
+	limit := time.AfterFunc(2*f.repeater.StallAfter(), s.cancel) // the client may be waiting for an error
+	res, sent := s.send()
 	switch inTime := limit.Stop(); {
 	case !sent:
 	case res == nil:
@@ -172,9 +171,9 @@ func (s *secondAttempt) run() {
 }
 
 // send chooses the destination. A bad release usually affects all members of a region, so another location is
-// preferred to a member that has not succeeded since the first began to fail.
-func (s *secondAttempt) send(unproven uint64) (_ *http.Response, sent bool) {
-	if res, sent := s.sendToMember(unproven); sent {
+// preferred to a member whose latest request has failed.
+func (s *secondAttempt) send() (_ *http.Response, sent bool) {
+	if res, sent := s.sendToMember(true); sent {
 		return res, true
 	}
 	f := s.first
@@ -186,13 +185,13 @@ func (s *secondAttempt) send(unproven uint64) (_ *http.Response, sent bool) {
 		s.Relayed = true
 		return res, true
 	}
-	return s.sendToMember(0)
+	return s.sendToMember(false)
 }
 
-// sendToMember tries an equally preferred member that is not in skip. The response is nil if that fails.
-func (s *secondAttempt) sendToMember(skip uint64) (_ *http.Response, sent bool) {
+// sendToMember tries an equally preferred member. The response is nil if that fails.
+func (s *secondAttempt) sendToMember(undoubted bool) (_ *http.Response, sent bool) {
 	f, m, now := s.first, s.first.member, time.Now()
-	if m == nil || m.stats == nil || !m.stats.decision.Load().AllowsRepeats() {
+	if m == nil || m.stats == nil || m.stats.decision.Load().Strained {
 		return nil, false
 	}
 	r, c, rec := f.req.WithContext(s.ctx), f.call, record.Of(s.ctx)
@@ -201,9 +200,14 @@ func (s *secondAttempt) sendToMember(skip uint64) (_ *http.Response, sent bool) 
 		ClientHost: c.ClientHost, ClientCertificate: c.ClientCertificate,
 	}
 	x := callState{req: r, original: r, call: &s.call, target: f.target, start: now, divertedFrom: m}
-	x.record = &record.Record{Steering: record.Steering{Client: rec.Steering.Client}}
+	x.record = &record.Record{Steering: record.Steering{Client: rec.Steering.Client, Route: rec.Steering.Route}}
 	x.selector = f.target.pool.selectorFor(r, f.target.pool.clientOf).divertedFrom(m, rec.Steering.Client)
-	skip |= m.unfitSiblings(f.target.restrict(rec.Restriction))
+	skip := m.unfitSiblings(f.target.restrict(rec.Restriction))
+	for _, other := range m.group.members {
+		if undoubted && other.outage().Doubted() {
+			skip |= other.bit
+		}
+	}
 	other, permit := m.group.pick(x.selector, skip, now)
 	if other == nil {
 		return nil, false

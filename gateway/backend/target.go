@@ -21,6 +21,7 @@ import (
 type Call struct {
 	Timeout      time.Duration // timeout for the response headers, across all attempts; if 0, only each backend's own timeouts apply
 	Retry        bool          // allow built-in retries
+	ResendWrites bool          // also of idempotent writes that a backend may have received
 	IsRetry      bool          // this is a retry that Target.TakeRetry allowed, so it does not count as a request in the retry budget
 	HTTPVersion  string        // "1", "2" or "2or1"; defaults to the backend's setting
 	AlreadyTried []string      // backends that earlier calls tried for the same request, which a pool avoids if possible
@@ -209,7 +210,8 @@ func (t *Target) next(x *callState, e *endpoint, failure error, now time.Time) (
 	x.tried |= private
 	switch {
 	case t.pool == nil || !x.nothingSent(failure):
-		if x.retryable && (private == 0 || t.usableExcept(x.selector.denied, now)) && t.allowRetry(x, failure, now) {
+		reachable := private == 0 || t.usableExcept(x.selector.denied, now)
+		if x.retryable && reachable && x.limitResend(e, failure, now) && t.allowRetry(x, failure, now) {
 			return t.choose(x.selector, x.tried, now)
 		}
 	case now.Sub(x.start) < maxAttempts*e.origin.config.timeouts.Connect:

@@ -77,6 +77,7 @@ type API struct {
 	Access
 
 	SecondAttempt bool // a read that fails or stalls may be sent again, where steering may move it
+	ResendWrites  bool // see backend.Call
 	AsWritten     bool // accept a path even if a backend could interpret it as that of another operation
 
 	Operations []Operation     // none: every method and path, with Program

@@ -110,7 +110,7 @@ func (x *exchange) named() {
 // ask sends a request without applying policies.
 func (x *exchange) ask(t *backend.Target, call *backend.Call) (*http.Response, error) {
 	call.Memory, call.Retry, call.Failover = x.p.o.Memory, true, plainFailover{x.rec}
-	call.Repeatable = x.repeatable(plainFailover{x.rec})
+	call.Repeatable, call.ResendWrites = x.repeatable(plainFailover{x.rec}), x.api != nil && x.api.config.ResendWrites
 	resp, err := t.Do(x.in, call)
 	x.note(call, err)
 	if err != nil {

@@ -166,7 +166,7 @@ func (h *host) forward(ctx context.Context, y *policy.Exchange, f policy.Forward
 		r = r.WithContext(ctx)
 	}
 	call := backend.Call{Timeout: f.Timeout, HTTPVersion: f.HTTPVersion, Retry: true, AlreadyTried: h.asked, IsRetry: h.again, ClientCertificate: y.BackendCertificate, Memory: h.x.p.o.Memory, Failover: h}
-	call.ClientHost, call.Repeatable = h.x.clientHost, h.x.repeatable(h)
+	call.ClientHost, call.Repeatable, call.ResendWrites = h.x.clientHost, h.x.repeatable(h), h.x.api.config.ResendWrites
 	if h.x.rec.Relayer != nil {
 		h.relayer = h.x.rec.Relayer
 	}

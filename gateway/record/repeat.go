@@ -13,10 +13,9 @@ import (
 type Repeater interface {
 	// StallAfter returns how long the first attempt may take before it counts as stalled.
 	StallAfter() time.Duration
-	// Patience returns how long the second attempt may take.
-	Patience() time.Duration
 	// BeginRepeat reports whether the request may have a second attempt. EndRepeat must then be called.
-	BeginRepeat(stalled bool) bool
+	// needed says that the pool member has evidence of its own.
+	BeginRepeat(stalled, needed bool) bool
 	// RepeatElsewhere sends the client's original request to another location. The response is nil if it
 	// has failed.
 	RepeatElsewhere(ctx context.Context, f Failover) (res *http.Response, sent bool)

@@ -38,14 +38,11 @@ func (b *Budget) Refill(requests float64, elapsed time.Duration) {
 	b.spent = max(0, min(b.spent, 2*b.limit())-perRequest*requests-perSecond*elapsed.Seconds())
 }
 
-// Begin reports whether an attempt may begin, for which End must then be called. inOutage says that nothing
-// succeeds at present. Other attempts get only a third of the budget, because many services always have some
-// requests that fail anywhere.
-func (b *Budget) Begin(inOutage bool) bool {
+// Begin reports whether an attempt may begin, for which End must then be called.
+func (b *Budget) Begin() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	used := b.spent / b.limit()
-	if used+(b.open+1)/(minBudget+b.rate) > 1 || !inOutage && b.spent+1 > b.limit()/3 {
+	if b.spent/b.limit()+(b.open+1)/(minBudget+b.rate) > 1 {
 		return false
 	}
 	b.open++

@@ -1,4 +1,4 @@
-// Package repeat decides when a service's request gets a second attempt. It does no I/O.
+// Package repeat limits the second attempts of a service. It does no I/O.
 //
-// Package backend makes the attempt (second.go), and outlier.Pairs draws the conclusions.
+// Package backend makes the attempt (second.go), and outlier.Outage says when it is needed.
 package repeat

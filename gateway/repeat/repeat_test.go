@@ -1,7 +1,6 @@
 package repeat
 
 import (
-	"fmt"
 	"math/rand/v2"
 	"net/http/httptest"
 	"testing"
@@ -16,7 +15,7 @@ func simulate(b *Budget, rng *rand.Rand, rate, seconds int, first, second float6
 	for range seconds {
 		for range rate {
 			failed := rng.Float64() < first
-			if failed && b.Begin(streak >= 2) {
+			if failed && streak >= 2 && b.Begin() {
 				attempts++
 				result := outlier.Succeeded
 				if rng.Float64() < second {
@@ -57,41 +56,27 @@ func TestUsualErrorsLeaveABudgetForAnOutage(t *testing.T) {
 }
 
 func TestStallsAreToldFromLongPolls(t *testing.T) {
-	for _, polls := range []bool{false, true} {
-		s, now := &Stalls{Epoch: time.Unix(1e9, 0)}, time.Unix(1e9, 0)
-		for i := range 300 {
-			now = now.Add(time.Second)
-			s.Learn(httptest.NewRequest("GET", fmt.Sprint("/orders/a", i), nil).URL, now, time.Millisecond, true)
-			if polls { // most of them have news waiting
-				wait := time.Duration(i%10/9) * time.Minute
-				s.Learn(httptest.NewRequest("GET", fmt.Sprint("/orders/1?after=", i), nil).URL, now, wait, true)
-			}
-		}
-		for range promptLately {
-			now = now.Add(time.Second)
-			s.Learn(httptest.NewRequest("GET", "/rare", nil).URL, now, time.Millisecond, true)
-		}
-		if got := s.Patience(httptest.NewRequest("GET", "/orders/1?after=x", nil).URL); (got > time.Minute) != polls {
-			t.Errorf("with polls %t: a second attempt may take %v", polls, got)
-		}
-		for _, tt := range []struct {
-			target, accept string
-			silent, want   bool
-		}{
-			{"/orders/f7", "", false, true},
-			{"/orders/f7", "text/event-stream", true, false},
-			{"/orders/1?after=x", "", false, false},
-			{"/orders/1?after=x", "", true, !polls},
-			{"/rare", "", true, true},
-			{"/new", "", true, !polls},
-		} {
-			r, start := httptest.NewRequest("GET", tt.target, nil), now.Add(-time.Second)
-			if r.Header.Set("Accept", tt.accept); tt.silent {
-				start = now
-			}
-			if got := s.IsUnusual(r, start); got != tt.want {
-				t.Errorf("with polls %t, %+v: got %t", polls, tt, got)
-			}
+	var s Stalls
+	now := time.Unix(1e9, 0)
+	route := func(target string) uint64 { return outlier.RouteOf(httptest.NewRequest("GET", target, nil).URL) }
+	s.Responded(route("/orders/a1"))
+	s.Waited(route("/orders/1?after=7"), now)
+	s.Responded(route("/orders/1?after=8"))
+	for _, tt := range []struct {
+		target, accept string
+		later          time.Duration
+		want           bool
+	}{
+		{"/orders/f7", "", 0, true},
+		{"/orders/f7", "text/event-stream", 0, false},
+		{"/orders/2?after=x", "", 0, false},
+		{"/orders/2?after=x", "", waitMemory, true},
+		{"/new", "", 0, false},
+	} {
+		r := httptest.NewRequest("GET", tt.target, nil)
+		r.Header.Set("Accept", tt.accept)
+		if got := s.IsUnusual(r, route(tt.target), now.Add(tt.later)); got != tt.want {
+			t.Errorf("%+v: got %t", tt, got)
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"meridian/gateway/wire/grpcwire"
 	"meridian/routing"
+	"meridian/routing/outlier"
 )
 
 // Request describes a finished request.
@@ -22,6 +23,9 @@ type Request struct {
 	Tunnel          bool // OpenTunnel was called for it
 	Aborted, Failed bool // see Aborted and Errors in OutcomeCounts
 	Limited         bool // a rate limit or a quota of the gateway rejected it
+
+	Result   outlier.Result
+	Confined outlier.Confinement
 
 	// HandledIn is the location that is responsible for the result: the region of the backend, or else
 	// that of the gateway. It is empty if a cache or a policy responded successfully, or if the

@@ -13,7 +13,8 @@
 //  4. A destination that becomes worse gets fewer requests, or none (destinations.go).
 //
 // Each comparison with the past allows for the clients that DNS has moved (displaced.go).
-// Second attempts count as moved requests, and let the others follow immediately (pairs.go).
+// Bad results of one client or one URL are no evidence (confined.go). If nothing succeeds at a peer,
+// its requests move without waiting for the Detector (outage.go).
 // Requests that move because a peer is full are judged afterwards (overflow.go).
 //
 // The package does no I/O, and takes the time as an argument.

@@ -64,6 +64,21 @@ func (s *Samples) Add(o *Samples) {
 type Meter struct {
 	slowAfter atomic.Int64
 	groups    [clientGroups]meterGroup
+	confiner  confiner
+	Outage    Outage
+}
+
+// SlowAfter returns the latency above which a request is slow.
+func (m *Meter) SlowAfter() time.Duration {
+	return cmp.Or(time.Duration(m.slowAfter.Load()), defaultSlowAfter)
+}
+
+// StallAfter returns how long a request waits before it has stalled. That is sooner once the peer is failing.
+func (m *Meter) StallAfter(now time.Time) time.Duration {
+	if m.Outage.Failing(now) {
+		return max(longWait, 2*m.SlowAfter())
+	}
+	return stallAfter(m.SlowAfter())
 }
 
 // meterGroup counts the requests of one group of clients.
@@ -78,15 +93,19 @@ type meterGroup struct {
 // Request tracks one request. It belongs to one goroutine, and must not be copied between
 // Meter.Begin and End. The methods of a Request that has not begun do nothing.
 type Request struct {
-	meter *Meter
-	group *meterGroup
-	start time.Time
-	timed bool
-	took  atomic.Int64 // time until the response began; 0 before that
+	meter  *Meter
+	group  *meterGroup
+	start  time.Time
+	timed  bool
+	took   atomic.Int64 // time until the response began; 0 before that
+	client uint64
+	route  atomic.Uint64
 
 	// These fields are guarded by group.mu.
 	prev, next *Request
 	counted    marks
+	judged     marks // as counted, but also if the marks were no evidence
+	confined   Confinement
 	delegate   Delegate
 	// upload is written only by the goroutine of the request, which can therefore read it without the lock.
 	upload       Upload
@@ -99,8 +118,10 @@ type Upload interface {
 	Waited(now time.Time) time.Duration
 }
 
-// Exclude leaves the time that the client takes to send a body out of the latency. u may be nil.
-func (r *Request) Exclude(u Upload) {
+// Describe sets the request's RouteOf, and leaves the time that the client takes to send a body out of the
+// latency. u may be nil.
+func (r *Request) Describe(route uint64, u Upload) {
+	r.route.Store(route)
 	if r.group == nil || u == nil {
 		return
 	}
@@ -169,8 +190,9 @@ func ResultOf(status int) Result {
 // Begin starts tracking a request, for which End must be called. timed is false if the latency
 // depends on the client, as it does for a large upload.
 func (m *Meter) Begin(r *Request, client netip.Addr, now time.Time, timed bool) {
-	g := &m.groups[groupOf(client)]
-	*r = Request{meter: m, group: g, start: now, timed: timed}
+	key := clientKey(client)
+	g := &m.groups[key%clientGroups]
+	*r = Request{meter: m, group: g, start: now, timed: timed, client: key}
 	g.mu.Lock()
 	if r.next = g.waiting; r.next != nil {
 		r.next.prev = r
@@ -186,17 +208,17 @@ func (m *Meter) Count(result Result, client netip.Addr, now time.Time) {
 	r.End(result, now)
 }
 
-// groupOf hashes an IPv4 address or an IPv6 /64. Neighbouring addresses get different groups.
-func groupOf(client netip.Addr) (group uint64) {
+// clientKey returns an IPv4 address or an IPv6 /64 as a number.
+func clientKey(client netip.Addr) (key uint64) {
 	b := client.As16()
 	significant := b[:8]
 	if client.Is4() {
 		significant = b[12:]
 	}
 	for _, v := range significant {
-		group = group<<8 | uint64(v)
+		key = key<<8 | uint64(v)
 	}
-	return group % clientGroups
+	return key
 }
 
 // Responded records that the response has begun, or that the wait for it is over.
@@ -219,11 +241,48 @@ func (r *Request) marksAfter(waited, slowAfter time.Duration) marks {
 	return isRequest | isBad | isStalled
 }
 
-// End counts the request.
-func (r *Request) End(result Result, now time.Time) {
+// Fail counts a request as failed or stalled before it has ended, so that Outage knows of it. It reports
+// whether that is evidence about the peer. It may be called from any goroutine.
+func (r *Request) Fail(stalled bool, now time.Time) bool {
+	if r.meter == nil {
+		return true
+	}
+	m, g := isRequest|isBad|isFailed, &r.meter.groups[r.client%clientGroups]
+	if stalled {
+		m = isRequest | isBad | isStalled
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if r.group == nil { // it has just ended
+		return r.confined == NotConfined
+	}
+	return r.judge(m, now)
+}
+
+// judge passes a new bad result to the meter's confiner and Outage, and reports whether it is evidence.
+func (r *Request) judge(m marks, now time.Time) bool {
+	const hard = isFailed | isStalled
+	before := r.judged
+	switch r.judged |= m; {
+	case r.confined != NotConfined:
+	case m&^before&isFailed != 0:
+		r.confined = r.meter.confiner.judge(r, kindFailed, now)
+	case m&^before&isBad != 0:
+		r.confined = r.meter.confiner.judge(r, kindSlow, now)
+	case m&^before&isRejected != 0:
+		r.confined = r.meter.confiner.judge(r, kindRejected, now)
+	}
+	if r.confined == NotConfined && m&hard != 0 && before&hard == 0 {
+		r.meter.Outage.failed(now)
+	}
+	return r.confined == NotConfined
+}
+
+// End counts the request, and returns whether a bad result is confined.
+func (r *Request) End(result Result, now time.Time) Confinement {
 	g := r.group
 	if g == nil {
-		return
+		return NotConfined
 	}
 	r.Responded(now)
 	took, limit := time.Duration(r.took.Load()), time.Duration(r.meter.slowAfter.Load())
@@ -256,6 +315,13 @@ func (r *Request) End(result Result, now time.Time) {
 	g.totals.Add(&t, 1)
 	g.mark(r, m, now)
 	g.mu.Unlock()
+	if result != Succeeded && result != Redirected {
+		return r.confined
+	}
+	if r.meter.Outage.succeeded(r.start.Add(took), now); m&isBad == 0 {
+		r.meter.confiner.succeeded(r, now)
+	}
+	return NotConfined
 }
 
 func (g *meterGroup) remove(r *Request) {
@@ -272,7 +338,11 @@ func (g *meterGroup) remove(r *Request) {
 
 // mark counts a request in the fields in which it has not been counted yet.
 func (g *meterGroup) mark(r *Request, m marks, now time.Time) {
-	if r.counted&outcomes != 0 || m == r.counted || m&isBad != 0 && r.delegated(now) {
+	if r.counted&outcomes != 0 || m == r.counted {
+		return
+	}
+	// Rejections raise no suspicion, and a move must not make them more frequent, so all are counted.
+	if isEvidence := r.judge(m, now); m&isBad != 0 && (!isEvidence || r.delegated(now)) {
 		return
 	}
 	added, c := m&^r.counted, &g.counts

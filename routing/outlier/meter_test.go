@@ -93,7 +93,7 @@ func TestUploadTimeIsNoLatency(t *testing.T) {
 	start := time.Unix(0, 0)
 	sent := start.Add(time.Minute)
 	m.Begin(&r, netip.Addr{}, start, true)
-	r.Exclude(slowUpload{start, sent})
+	r.Describe(0, slowUpload{start, sent})
 	if s := m.Take(sent, time.Second); s.count() > 0 {
 		t.Errorf("during the upload: got %+v, want nothing", s.without(noGroup))
 	}

@@ -41,6 +41,15 @@ type State struct {
 // Moves reports whether some of the peer's requests are meant to go elsewhere.
 func (s State) Moves() bool { return s.Phase == Comparing || s.Phase == Avoided }
 
+// MostlyFails reports whether a request would probably fail at the peer. Only then does a move take
+// the requests that may belong to a session.
+func (s State) MostlyFails() bool { return s.Cause == Errors && s.Own.Rate() > 0.5 && !s.Returning }
+
+// AllowsRepeats reports whether a failed request gets a second attempt although others succeed at the peer.
+func (s State) AllowsRepeats(session bool) bool {
+	return s.Phase == Avoided && s.Cause == Errors && (!session || s.MostlyFails())
+}
+
 // symptom returns the measure by which a move is judged.
 func (s State) symptom() Cause {
 	if s.WithoutStalls {

@@ -59,6 +59,8 @@ type site struct {
 	hadRequests bool
 	// load is a moving average of the utilization that the location submits in Report.Load.
 	load float64
+	// lastSession is when a request last had a cookie.
+	lastSession time.Time
 }
 
 // NewController returns a Controller that continues with earlier decisions, which may be those
@@ -186,6 +188,9 @@ func (s *service) measure(now time.Time, elapsed time.Duration) {
 		u := s.Usage[at]
 		if u == nil {
 			u = &idle
+		}
+		if st.Diverts = u.Diverts; u.Sessions {
+			st.lastSession = now
 		}
 		st.arrived += fast * (u.Arrived - st.arrived)
 		st.relayed += fast * (u.Relayed - st.relayed)

@@ -62,6 +62,8 @@ type Move struct {
 	// Relay is the fraction of requests that the gateways forward to other locations because this
 	// location is failing or slow.
 	Relay float64 `json:"relay,omitempty"`
+	// Diverts reports Usage.Diverts. The gateways decide that themselves.
+	Diverts bool `json:"diverts,omitempty"`
 
 	// ShedFailures and ShedLoad are the shares of clients that DNS sends elsewhere because of
 	// failures and because of overload. Each ranges from 0 (none) to routing.Slots (all).

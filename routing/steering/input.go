@@ -72,6 +72,10 @@ type Usage struct {
 	Relayed float64 `json:"relayed,omitempty"`
 	// Excess is the part of Arrived for which the gateways had no capacity.
 	Excess float64 `json:"excess,omitempty"`
+	// Sessions is true if requests have had cookies.
+	Sessions bool `json:"sessions,omitempty"`
+	// Diverts is true if a gateway sends the requests elsewhere. See outlier.Outage.
+	Diverts bool `json:"diverts,omitempty"`
 
 	// Samples covers the time since the previous call of Controller.Step.
 	outlier.Samples

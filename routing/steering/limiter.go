@@ -24,7 +24,12 @@ const (
 
 // Limiter detects when a gateway has reached its capacity. The requests of displaced clients get only
 // the capacity that the others leave. The zero value is ready to use. It is not safe for concurrent use.
-type Limiter struct{ all, usual rateLimiter }
+type Limiter struct{ all, usual, sessions rateLimiter }
+
+// SessionsExceed counts a request that may belong to a session, and reports whether those alone exceed the capacity.
+func (l *Limiter) SessionsExceed(now time.Time, capacity float64) bool {
+	return !l.sessions.admit(now, capacity/fullLevel, 1, true)
+}
 
 // Admit reports whether the gateway should serve a request, and counts the request if so. movable
 // says whether the request could be relayed to another location. Only such requests are refused,

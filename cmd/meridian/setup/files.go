@@ -244,13 +244,6 @@ func (f generatedFile) write(path string) error {
 }
 
 func (s *Installation) printDefaults(w io.Writer) {
-	if s.Gateways && s.Method == "Performance" && !s.KeepsClientsInPlace() && s.Source == nil {
-		fmt.Fprint(w, `
-Latency learning is on. To measure other locations, exploration sends about 2% of a
-network's DNS answers to a location that may be slower. To turn exploration off, set
-geo.explorationPercent to 0 in service.yaml.
-`)
-	}
 	if s.ProbePath == "" && s.Protocol != "TCP" && s.Source == nil && !s.HasServices() {
 		fmt.Fprint(w, `
 Health checks request /, and also accept a redirect, 401, 403 or 404. That shows only that

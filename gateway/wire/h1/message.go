@@ -50,7 +50,7 @@ func (t *Transport) newMessage(r *http.Request) (*message, error) {
 		t.buffers.put(m.out)
 		return nil, err
 	}
-	m.retryable = m.body == nil && idempotent(r)
+	m.retryable = m.body == nil && isRead(r)
 	return m, nil
 }
 
@@ -109,13 +109,9 @@ func expectEOF(body io.Reader) error {
 	return err
 }
 
-// idempotent reports whether the request is safe to send twice (RFC 9110 §9.2.2).
-func idempotent(r *http.Request) bool {
-	switch r.Method {
-	case "", "GET", "HEAD", "OPTIONS", "TRACE", "PUT", "DELETE":
-		return true
-	}
-	return r.Header["Idempotency-Key"] != nil || r.Header["X-Idempotency-Key"] != nil
+// isRead reports whether the request has a safe method (RFC 9110 §9.2.1).
+func isRead(r *http.Request) bool {
+	return slices.Contains([]string{"", "GET", "HEAD", "OPTIONS", "TRACE"}, r.Method)
 }
 
 // appendHead appends the request line, Host, the framing and connection headers, and

@@ -41,7 +41,7 @@ func New(o Options) *Transport {
 //
 // If a pooled connection turns out to be closed, RoundTrip retries once on a new
 // connection, provided that this is safe: either nothing was sent, or the request is
-// idempotent and nothing was received.
+// a read and nothing was received.
 //
 // An error is a *RequestError, *BodyError, *ResponseError or *TimeoutError, the error
 // from Dial (in which case nothing was sent), the cause of the context's cancellation,

@@ -17,6 +17,9 @@ import (
 // noticeableFailures is the share of failed requests that tells a failure from mere slowness.
 const noticeableFailures = 0.05
 
+// diverted is the share of relayed requests that stands for Move.Diverts.
+const diverted = 0.9
+
 const warning, info = catalogue.Warning, catalogue.Info
 
 // finding puts a decision into words. Its Profile is empty if it concerns a whole location.
@@ -140,6 +143,9 @@ func (s *situation) found(severity, code, label, evidence, action string) findin
 func (s *situation) failureFinding() finding {
 	avoided := s.Phase == outlier.Avoided
 	switch {
+	case s.Diverts && s.Relay < diverted:
+		return s.found(warning, catalogue.LocationAvoided, "avoided", "none of its requests succeeds",
+			"Its gateways relay reads and writes to other locations, until a request succeeds there again")
 	case avoided && s.mode == routing.SteeringApply:
 		return s.avoidedFinding()
 	case s.Phase == outlier.Comparing && s.mode == routing.SteeringApply:

@@ -37,7 +37,7 @@ type gate struct {
 	valve            outlier.Valve
 	arrived, relayed atomic.Uint64
 	excess           atomic.Uint64 // requests beyond the capacity
-	frozen           atomic.Bool
+	frozen, sessions atomic.Bool
 	repeats          gateway.Repeats
 	meters           outlier.Meters
 }
@@ -78,7 +78,6 @@ func (gs *Gates) Of(host string) gateway.Gate {
 	entry, known := gs.gates.Load(name)
 	if !known {
 		g := &gate{all: gs, profile: name}
-		g.repeats.Stalls.Epoch = time.Now()
 		g.follow(l, id)
 		entry, _ = gs.gates.LoadOrStore(name, g)
 	}
@@ -126,11 +125,13 @@ func (gs *Gates) take(now time.Time, elapsed time.Duration) usage {
 	for key, entry := range gs.gates.Range {
 		name, g := key.(routing.ProfileName), entry.(*gate)
 		u := steering.Usage{
-			Arrived: rate(&g.arrived), Relayed: rate(&g.relayed), Excess: rate(&g.excess),
+			Arrived: rate(&g.arrived), Relayed: rate(&g.relayed), Excess: rate(&g.excess), Sessions: g.sessions.Swap(false),
 			Samples: g.meters.Take(now, d.Profiles[name].SlowAfterIn[gs.location]),
 		}
 		g.repeats.Budget.Refill(u.Served.Requests, elapsed)
-		g.repeats.Stalls.SetSlowAfter(d.Profiles[name].SlowAfterIn[gs.location])
+		if since := g.meters.Stayed.Outage.Diverting(g.repeats.State.Load(), now); !since.IsZero() {
+			u.Diverts = g.Repeats() != nil && now.Sub(since) >= time.Second
+		}
 		if u != (steering.Usage{}) {
 			out[name] = new(u)
 		}
@@ -161,8 +162,12 @@ func (g *gate) HasRoom(now time.Time) bool {
 	return capacity == 0 || g.all.limiter.Admit(now, float64(capacity), true, true)
 }
 
-func (g *gate) Admit(now time.Time, client netip.Addr, movable bool) disposition.Facts {
-	if movable = movable && g.applies.Load(); movable && !g.valve.Admit() {
+func (g *gate) Admit(now time.Time, client netip.Addr, movable, session bool) disposition.Facts {
+	if session && !g.sessions.Load() {
+		g.sessions.Store(true)
+	}
+	movable = movable && g.applies.Load()
+	if movable && (!session || g.repeats.State.Load().MostlyFails()) && !g.valve.Admit() {
 		return disposition.Avoided
 	}
 	capacity := g.all.capacity.Load()
@@ -173,6 +178,9 @@ func (g *gate) Admit(now time.Time, client netip.Addr, movable bool) disposition
 	displaced := movable && g.all.busy.Load() && g.displaced(client)
 	g.all.mu.Lock()
 	defer g.all.mu.Unlock()
+	if session && movable {
+		movable = g.all.limiter.SessionsExceed(now, float64(capacity))
+	}
 	admitted := g.all.limiter.Admit(now, float64(capacity), movable, displaced)
 	g.all.busy.Store(g.all.limiter.Busy(float64(capacity)))
 	if !admitted {

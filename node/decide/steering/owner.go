@@ -184,6 +184,7 @@ func (o *owner) takeUsage(now time.Time) map[routing.ProfileName]map[routing.Loc
 				out[name][n.Location] = new(*u)
 			} else {
 				sum.Arrived, sum.Relayed, sum.Excess = sum.Arrived+u.Arrived, sum.Relayed+u.Relayed, sum.Excess+u.Excess
+				sum.Sessions, sum.Diverts = sum.Sessions || u.Sessions, sum.Diverts || u.Diverts
 				sum.Add(&u.Samples)
 			}
 			u.Samples = outlier.Samples{}

@@ -118,7 +118,7 @@ func (n *testNode) request(client netip.Addr) (result outlier.Result) {
 	g, now := n.service.opts.Gates.Of("contoso.gtm.test"), time.Now()
 	g.Arrived()
 	meter := &g.Meters().Stayed
-	if g.Admit(now, netip.Addr{}, true) != 0 {
+	if g.Admit(now, netip.Addr{}, true, false) != 0 {
 		meter = &g.Meters().Moved
 	} else if n.id == eu {
 		result = outlier.Failed

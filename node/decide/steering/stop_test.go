@@ -34,7 +34,7 @@ func TestStopDoesNotWaitForDecisions(t *testing.T) {
 	gates.capacity.Store(10)
 	moves := func() (facts disposition.Facts) {
 		for range 100 {
-			facts |= gates.Of("contoso.gtm.test").Admit(now, netip.Addr{}, true)
+			facts |= gates.Of("contoso.gtm.test").Admit(now, netip.Addr{}, true, false)
 		}
 		return facts
 	}

@@ -97,6 +97,9 @@ func decisionsOf(l *snapshot.Live, d *steering.Decisions, name routing.ProfileNa
 		t := api.ServiceTraffic{Decision: f.label, Text: f.text}
 		if id, _ := l.Structure.ProfileID(name); l.SteeringMode(id) == routing.SteeringApply {
 			m := d.Profiles[name].Moves[f.Location]
+			if m.Diverts {
+				m.Relay = max(m.Relay, diverted)
+			}
 			t.RelayShare, t.DNSShare = *rounded(m.Relay), *rounded(shareOf(m.Shed()))
 		}
 		out[f.Location] = t

@@ -2,19 +2,20 @@ package outlier
 
 import (
 	"math/rand/v2"
+	"net/netip"
 	"testing"
 	"time"
 )
 
-// pairsRun sends ten requests a second to a peer, and one in five of them is a write.
-type pairsRun struct {
-	Pairs
+// outageRun sends ten requests a second to a peer, and one in five of them is a write.
+type outageRun struct {
+	Meter
 	rng *rand.Rand
 	now time.Time
 }
 
 // send returns the number of writes, and how many of them have left the peer.
-func (r *pairsRun) send(requests int, peerErrors, otherErrors float64) (writes, followed int) {
+func (r *outageRun) send(requests int, peerErrors, otherErrors float64) (writes, followed int) {
 	result := func(errors float64) Result {
 		if r.rng.Float64() < errors {
 			return Failed
@@ -25,15 +26,18 @@ func (r *pairsRun) send(requests int, peerErrors, otherErrors float64) (writes, 
 		r.now = r.now.Add(100 * time.Millisecond)
 		isWrite := i%5 == 4
 		if isWrite {
-			if writes++; r.Follows(&State{}, r.now) {
+			writes++
+		}
+		if r.Outage.Diverts(&State{}, !isWrite, r.now) {
+			if isWrite {
 				followed++
-				r.Followed(result(otherErrors), r.now)
-				continue
+				r.Outage.Diverted(result(otherErrors))
 			}
+			continue
 		}
 		got := result(peerErrors)
-		if r.Served(got, !isWrite, r.now, r.now); got == Failed && !isWrite {
-			r.Repeated(result(otherErrors), r.now)
+		if r.Count(got, netip.Addr{}, r.now); got == Failed && !isWrite && r.Outage.Failing(r.now) {
+			r.Outage.Repeated(result(otherErrors), r.now)
 		}
 	}
 	return writes, followed
@@ -41,15 +45,14 @@ func (r *pairsRun) send(requests int, peerErrors, otherErrors float64) (writes, 
 
 func TestWritesFollowAnOutageButNotRandomErrors(t *testing.T) {
 	for seed := range uint64(20) {
-		r := &pairsRun{rng: rand.New(rand.NewPCG(seed, 1)), now: time.Unix(1e9, 0)}
+		r := &outageRun{rng: rand.New(rand.NewPCG(seed, 1)), now: time.Unix(1e9, 0)}
 		if writes, followed := r.send(20000, 0.3, 0.3); 400*followed > writes {
 			t.Errorf("seed %d: %d of %d writes follow random errors", seed, followed, writes)
 		}
-		if writes, followed := r.send(100, 1, 0); followed < writes-2 {
+		if writes, followed := r.send(100, 1, 0); followed < writes-(maxStreak+minRescues)/5 {
 			t.Errorf("seed %d: %d of %d writes follow an outage after random errors", seed, followed, writes)
 		}
 		r.send(1000, 0, 0)
-		r.followers = 0 // otherwise the write may be the one that tests the peer
 		if _, followed := r.send(minStreak+2, 1, 0); followed != 1 {
 			t.Errorf("seed %d: the first write does not follow the outage of a healthy peer", seed)
 		}

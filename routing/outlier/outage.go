@@ -1,0 +1,139 @@
+package outlier
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// A peer is failing after minStreak failures or stalls without a success.
+	minStreak = 3
+	// A streak that is followed by a success shows that the errors are random. For streakMemory, its length
+	// is added to minStreak, up to maxStreak.
+	maxStreak    = 10
+	streakMemory = time.Minute
+	// Requests are diverted once minRescues second attempts have succeeded. Unless the Detector has begun a
+	// move, the latest must be younger than rescueMemory.
+	minRescues   = 2
+	rescueMemory = 10 * time.Second
+	// testInterval is how often a request that can have a second attempt stays, to test the peer.
+	testInterval = 200 * time.Millisecond
+	// After maxRefusals diverted writes in a row were unsuccessful, the next one stays.
+	maxRefusals = 2
+)
+
+// Outage notices that nothing succeeds at a peer, which is faster than a Detector. Its requests then get
+// second attempts. If those succeed, reads and writes are diverted until a request succeeds at the peer again.
+// It is safe for concurrent use.
+type Outage struct {
+	streak atomic.Int32
+
+	mu                  sync.Mutex
+	began               time.Time // of the streak
+	rescues, refusals   int
+	rescuedAt, testedAt time.Time
+	ended               [maxStreak - minStreak]time.Time // when a streak longer than the index last ended
+}
+
+func (o *Outage) failed(now time.Time) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.streak.Load() == 0 {
+		o.began, o.rescues, o.refusals = now, 0, 0
+	}
+	o.streak.Store(min(o.streak.Load()+1, maxStreak))
+}
+
+// succeeded ends the streak, unless the response is older.
+func (o *Outage) succeeded(responded, now time.Time) {
+	if o.streak.Load() == 0 {
+		return
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if !responded.Before(o.began) {
+		for i := range min(int(o.streak.Swap(0)), len(o.ended)) {
+			o.ended[i] = now
+		}
+	}
+}
+
+// Failing reports whether the peer fails or hangs as a whole.
+func (o *Outage) Failing(now time.Time) bool {
+	if o.streak.Load() < minStreak {
+		return false
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	needed := int32(minStreak)
+	for _, at := range o.ended {
+		if now.Sub(at) < streakMemory {
+			needed++
+		}
+	}
+	return o.streak.Load() >= needed
+}
+
+// Doubted reports whether the latest request has failed or stalled.
+func (o *Outage) Doubted() bool { return o.streak.Load() > 0 }
+
+// Repeated records the result of a second attempt elsewhere.
+func (o *Outage) Repeated(result Result, now time.Time) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if result == Succeeded {
+		o.rescues, o.rescuedAt = o.rescues+1, now
+	} else if result == Failed {
+		o.rescues = 0
+	}
+}
+
+// RescuedSince reports whether a second attempt has succeeded after a time.
+func (o *Outage) RescuedSince(t time.Time) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.rescuedAt.After(t)
+}
+
+// Diverting returns since when the peer fails if its requests go elsewhere, and otherwise the zero time.
+func (o *Outage) Diverting(s *State, now time.Time) (since time.Time) {
+	if !o.Failing(now) || s.Strained {
+		return since
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.rescues >= minRescues && (s.Moves() || now.Sub(o.rescuedAt) < rescueMemory) {
+		since = o.began
+	}
+	return since
+}
+
+// Diverts reports whether one request goes elsewhere. For one that is not repeatable, Diverted must then be called.
+func (o *Outage) Diverts(s *State, repeatable bool, now time.Time) bool {
+	if o.Diverting(s, now).IsZero() {
+		return false
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	switch {
+	case repeatable && now.Sub(o.testedAt) >= testInterval:
+		o.testedAt = now
+	case !repeatable && o.refusals >= maxRefusals: // a replica may serve reads and refuse writes
+		o.refusals = 0
+	default:
+		return true
+	}
+	return false
+}
+
+// Diverted records the result of a diverted write.
+func (o *Outage) Diverted(result Result) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if result == Succeeded {
+		o.refusals = 0
+	} else if result != Ignored {
+		o.refusals++
+	}
+}
