@@ -94,6 +94,7 @@ func (x *exchange) EndRepeat(r *record.Repeat) {
 	x.rescued, x.record.Steering.Repeater = r.Response != nil, nil
 	x.repeats.Budget.End(r.Result)
 	if x.rescued {
+		x.repeats.Stalls.Rescued(now)
 		x.countRescued(r, now)
 	}
 	if !r.Relayed {
@@ -136,7 +137,7 @@ func (x *exchange) learn(result outlier.Result, now time.Time) {
 		if result == outlier.Succeeded {
 			r.Stalls.Responded(route)
 		}
-	case !x.outage().Doubted() && !x.outage().RescuedSince(x.start):
-		r.Stalls.Waited(route, now)
+	case !x.outage().Doubted():
+		r.Stalls.Waited(route, x.start, now)
 	}
 }

@@ -60,7 +60,9 @@ func TestStallsAreToldFromLongPolls(t *testing.T) {
 	now := time.Unix(1e9, 0)
 	route := func(target string) uint64 { return outlier.RouteOf(httptest.NewRequest("GET", target, nil).URL) }
 	s.Responded(route("/orders/a1"))
-	s.Waited(route("/orders/1?after=7"), now)
+	s.Waited(route("/orders/1?after=7"), now, now)
+	s.Rescued(now)
+	s.Waited(route("/orders/a2"), now.Add(-time.Second), now)
 	s.Responded(route("/orders/1?after=8"))
 	for _, tt := range []struct {
 		target, accept string

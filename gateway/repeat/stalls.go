@@ -15,6 +15,7 @@ const waitMemory = 10 * time.Minute
 type Stalls struct {
 	// promptFrom holds the Unix time from which a wait is unusual, or 0 if no response was prompt yet.
 	promptFrom [251]atomic.Int64
+	rescuedAt atomic.Pointer[time.Time]
 }
 
 func (s *Stalls) of(route uint64) *atomic.Int64 {
@@ -28,8 +29,15 @@ func (s *Stalls) Responded(route uint64) {
 	}
 }
 
-// Waited records a long wait at a server that was working.
-func (s *Stalls) Waited(route uint64, now time.Time) { s.of(route).Store(now.Add(waitMemory).Unix()) }
+// Rescued records that a second attempt has succeeded.
+func (s *Stalls) Rescued(now time.Time) { s.rescuedAt.Store(&now) }
+
+// Waited records a long wait. It was harmless unless another request had to be rescued meanwhile.
+func (s *Stalls) Waited(route uint64, start, now time.Time) {
+	if at := s.rescuedAt.Load(); at == nil || at.Before(start) {
+		s.of(route).Store(now.Add(waitMemory).Unix())
+	}
+}
 
 // IsUnusual reports whether requests like r get prompt responses.
 func (s *Stalls) IsUnusual(r *http.Request, route uint64, now time.Time) bool {

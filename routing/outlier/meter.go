@@ -201,10 +201,11 @@ func (m *Meter) Begin(r *Request, client netip.Addr, now time.Time, timed bool) 
 	g.mu.Unlock()
 }
 
-// Count counts a request whose latency does not matter.
+// Count counts a request whose latency, client and URL do not matter. Outage does not learn of a failure.
 func (m *Meter) Count(result Result, client netip.Addr, now time.Time) {
 	var r Request
 	m.Begin(&r, client, now, false)
+	r.judged = ^marks(0)
 	r.End(result, now)
 }
 

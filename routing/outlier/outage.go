@@ -89,12 +89,6 @@ func (o *Outage) Repeated(result Result, now time.Time) {
 	}
 }
 
-// RescuedSince reports whether a second attempt has succeeded after a time.
-func (o *Outage) RescuedSince(t time.Time) bool {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.rescuedAt.After(t)
-}
 
 // Diverting returns since when the peer fails if its requests go elsewhere, and otherwise the zero time.
 func (o *Outage) Diverting(s *State, now time.Time) (since time.Time) {

@@ -36,7 +36,9 @@ func (r *outageRun) send(requests int, peerErrors, otherErrors float64) (writes,
 			continue
 		}
 		got := result(peerErrors)
-		if r.Count(got, netip.Addr{}, r.now); got == Failed && !isWrite && r.Outage.Failing(r.now) {
+		var request Request
+		r.Begin(&request, netip.Addr{}, r.now, false)
+		if request.End(got, r.now); got == Failed && !isWrite && r.Outage.Failing(r.now) {
 			r.Outage.Repeated(result(otherErrors), r.now)
 		}
 	}

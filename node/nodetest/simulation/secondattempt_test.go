@@ -52,12 +52,12 @@ func TestSecondAttempts(t *testing.T) {
 	first := func(region, member int, _ bool) bool { return region == 0 && member == 0 }
 	split := func(region, _ int, post bool) bool { return post == (region == 1) }
 	for name, tt := range map[string]badRelease{
-		"errors":            {members: 2, status: fails(503, atHome), writes: 1},
-		"errors with IPv6":  {network: world.IPv6Only, members: 2, status: fails(503, atHome), writes: 2},
-		"hang":              {status: fails(hangs, atHome), writes: 6},
-		"one member":        {members: 2, status: fails(500, first), writes: 1},
-		"one member hangs":  {members: 2, status: fails(hangs, first), writes: 6},
-		"read-only replica": {status: fails(500, split), writes: 5},
+		"errors":            {members: 2, status: fails(503, atHome), reads: 2, writes: 2},
+		"errors with IPv6":  {network: world.IPv6Only, members: 2, status: fails(503, atHome), reads: 2, writes: 2},
+		"hang":              {status: fails(hangs, atHome), reads: 2, writes: 10},
+		"one member":        {members: 2, status: fails(500, first), reads: 2, writes: 1},
+		"one member hangs":  {members: 2, status: fails(hangs, first), reads: 2, writes: 6},
+		"read-only replica": {status: fails(500, split), reads: all, writes: 5},
 		"opted out":         {api: "secondAttempt: false", status: fails(503, atHome), reads: all, writes: all, unrepeated: true},
 		"not found":         {status: fails(404, atHome), reads: all, writes: all, unrepeated: true},
 		"only observed": {
