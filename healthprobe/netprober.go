@@ -44,8 +44,9 @@ type ProberOptions struct {
 	// fails, even if the Resolver still has addresses. It may be nil.
 	Unresolvable func(TargetID) error
 
-	// Sign returns the signature by which gateways recognize an HTTP or gRPC probe. It may be nil.
-	Sign func(text string) string
+	// Sign returns the signature by which gateways recognize an HTTP or gRPC probe for a host, or "".
+	// It may be nil.
+	Sign func(t *Target, host, text string) string
 
 	// ClusterTime returns the range of the time by the clocks of all nodes. It may be nil.
 	ClusterTime func(now time.Time) (earliest, latest time.Time)

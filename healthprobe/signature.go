@@ -17,9 +17,11 @@ func signedText(r *http.Request, host string) string {
 
 // sign adds the signature to the request of x.
 func (p *NetProber) sign(x *exchange, r *http.Request) {
-	if p.opt.Sign != nil {
-		host := hostOnly(r.Host)
-		x.signature = p.opt.Sign(signedText(r, host))
+	if p.opt.Sign == nil {
+		return
+	}
+	host := hostOnly(r.Host)
+	if x.signature = p.opt.Sign(&x.target, host, signedText(r, host)); x.signature != "" {
 		r.Header.Set(headerSignature, x.signature+" "+host)
 	}
 }

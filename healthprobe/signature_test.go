@@ -22,7 +22,7 @@ func TestSignatureCoversOnlyTheProbe(t *testing.T) {
 	defer server.Close()
 	at := netip.MustParseAddrPort(server.Listener.Addr().String())
 	check := Check{Protocol: HTTP, Port: at.Port(), Path: "/ready?db=1", Timeout: time.Minute}
-	diagnosis := NewNetProber(ProberOptions{Sign: sign}).Describe(t.Context(), Target{Addr: at.Addr(), Check: check})
+	diagnosis := NewNetProber(ProberOptions{Sign: func(_ *Target, _, text string) string { return sign(text) }}).Describe(t.Context(), Target{Addr: at.Addr(), Check: check})
 	probe := <-received
 	signature, _, _ := strings.Cut(probe.Header.Get(headerSignature), " ")
 	if shown := fmt.Sprint(diagnosis); strings.Contains(shown, signature) {

@@ -40,7 +40,7 @@ type Options struct {
 	Config   nodefile.Probe
 	Dialer   healthprobe.Dialer     // connects to targets and references; a net.Dialer if nil
 	Allowed  func(netip.Addr) error // see healthprobe.ProberOptions
-	Sign     func(string) string    // see healthprobe.ProberOptions
+	Sign     func(string) string    // signs a text for all nodes
 	// ProbeAddress is healthprobe.ProberOptions.Address.
 	ProbeAddress func(*healthprobe.Check, netip.Addr) (netip.Addr, error)
 

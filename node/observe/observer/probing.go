@@ -62,7 +62,7 @@ func (ob *Observer) OpenProber(r *resolver.Resolver, unresolvable func(healthpro
 	}
 	ob.Network = healthprobe.NewNetProber(healthprobe.ProberOptions{
 		Resolver: names, Dialer: o.Dialer, Allowed: o.Allowed, ClusterTime: o.ClusterTime, Address: o.ProbeAddress,
-		Unresolvable: unresolvable, Sign: o.Sign,
+		Unresolvable: unresolvable, Sign: ob.sign,
 	})
 	ob.prober, err = healthprobe.New(healthprobe.Options{
 		Node: o.Node, Location: o.Location, References: references, RequireReference: o.Config.RequireReference,
@@ -77,6 +77,15 @@ func (ob *Observer) OpenProber(r *resolver.Resolver, unresolvable func(healthpro
 	}
 	o.Group.OnStop("prober", ob.prober.Shutdown)
 	return nil
+}
+
+// sign signs the checks of gateways. Any other server learns the signature, so it gets one only for a host
+// of its own profile.
+func (ob *Observer) sign(t *healthprobe.Target, host, text string) string {
+	if l := ob.opts.Live(); t.Check.Gateway || l != nil && l.ProbesOwnHost(t.ID, host) {
+		return ob.opts.Sign(text)
+	}
+	return ""
 }
 
 // Suspect probes a target ahead of its schedule, unless it is down.

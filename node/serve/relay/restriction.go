@@ -35,7 +35,8 @@ func (rt *Router) Restrict(host string, client netip.Addr, via string) record.Re
 	}
 	here := rt.opts.Location
 	b := boundaryOf(l, profile, client, cmp.Or(routing.LocationName(via), here))
-	if !b.Allows(here) && via == "" && l.DirectHost(host, here) { // a test, wherever its sender is
+	isTest := client.IsUnspecified() || l.DirectHost(host, here) // of this location, wherever its sender is
+	if !b.Allows(here) && via == "" && isTest {
 		if b = boundaryOf(l, profile, netip.IPv4Unspecified(), here); !b.Allows(here) { // not mapped yet
 			b = &routing.Boundary{Profile: b.Profile, Locations: []routing.LocationName{here}}
 		}

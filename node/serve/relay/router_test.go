@@ -94,3 +94,15 @@ func (p peerOfVersion) Reachable() []members.Registration {
 	peer.Version = p.version
 	return []members.Registration{peer}
 }
+
+func TestServersLearnOnlyTheirOwnSignatures(t *testing.T) {
+	l := nodetest.Live(t, regionsDocument()+`
+  - {name: shop, trafficRoutingMethod: Priority, endpoints: [{name: a, target: 192.0.2.7}]}
+  - {name: blog, trafficRoutingMethod: Priority, endpoints: [{name: a, target: 192.0.2.8}]}
+`)
+	for host, want := range map[string]bool{"shop.gtm.test": true, "blog.gtm.test": false, "192.0.2.7": false} {
+		if got := l.ProbesOwnHost("shop/a", host); got != want {
+			t.Errorf("%s: got %t, want %t", host, got, want)
+		}
+	}
+}

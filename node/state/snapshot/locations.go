@@ -10,6 +10,7 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster/intent"
 	"meridian/configs"
+	"meridian/healthprobe"
 	"meridian/internal/drill"
 	"meridian/internal/network/dnswire"
 	"meridian/routing"
@@ -86,4 +87,13 @@ func (l *Live) DirectHost(host string, here routing.LocationName) bool {
 func (l *Live) ProfileOf(host string) (routing.ProfileID, bool) {
 	id, match := l.Service.ProfileOf(host)
 	return id, match != configs.HostUnmatched
+}
+
+// ProbesOwnHost reports whether a host belongs to the profile of a target, or to one that nests it.
+func (l *Live) ProbesOwnHost(target healthprobe.TargetID, host string) bool {
+	m := l.Index.Monitor[target]
+	id, known := l.ProfileOf(host)
+	return m != nil && known && slices.ContainsFunc(l.Tree(id), func(part routing.ProfileID) bool {
+		return l.Service.Plan.Profiles[part].Name == m.Profile
+	})
 }
