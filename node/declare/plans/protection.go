@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"meridian/cluster/intent"
+	"meridian/configs/plandiff"
 	"meridian/internal/catalogue"
 	"meridian/node/base/members"
 	"meridian/node/base/planhead"
@@ -27,6 +28,16 @@ func openings(o *Options, before, g *snapshot.Generation) []string {
 	hasBackend := func(n members.Registration) bool { return n.Has(intent.RoleGateway) && !n.NoBackend }
 	hasDefault := o.HasDefaultBackend || slices.ContainsFunc(o.Members.Others(), hasBackend)
 	return append(before.Service.OpenedBy(g.Service, hasDefault, o.Subscriptions()), widened...)
+}
+
+// lostProtection is like openings for a plan that g supersedes, and also covers the admin API.
+func lostProtection(o *Options, superseded, g *snapshot.Generation) []string {
+	lost := openings(o, superseded, g)
+	if plandiff.GrantsAccess(superseded.Bundle, g.Bundle) {
+		changes := plandiff.AccessChanges(superseded.Bundle, g.Bundle)
+		lost = append(lost, "the admin API would accept other callers ("+strings.Join(changes, ", ")+")")
+	}
+	return lost
 }
 
 // checkProtection fails if g lets more clients in than before, unless its document confirms that.
@@ -74,7 +85,7 @@ func (st *Status) compareSuperseded(v intent.PlanVersion) (out supersededCompari
 	}
 	if g, err := st.o.Compiler.Compile(kept.Bundle, kept.Source, v, l.Generation); err == nil {
 		out.confirmation = confirmation(st.o, l.Generation, g)
-		if lost := openings(st.o, g, l.Generation); len(lost) > 0 {
+		if lost := lostProtection(st.o, g, l.Generation); len(lost) > 0 {
 			out.confirmation += ". Dismissing it lets more clients in: " + listOpenings(lost)
 			out.protectsMore = true
 		}
@@ -108,7 +119,7 @@ func (fo *Follower) checkSuperseding(before *snapshot.Live, g *snapshot.Generati
 	if !superseded || active.Standalone || addsNothing || h.Resolved.Contains(v, active.WriterID) {
 		return nil
 	}
-	if opened := openings(fo.o, before.Generation, g); len(opened) > 0 {
+	if opened := lostProtection(fo.o, before.Generation, g); len(opened) > 0 {
 		return fmt.Errorf("%w: %s. To restore the active plan "+
 			"on all nodes, run: %s. To accept the other one, run: meridian plan dismiss %s",
 			errReopens, listOpenings(opened), planstore.RestoreCommand(v), planhead.ShowVersion(v).Text)

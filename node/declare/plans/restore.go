@@ -37,11 +37,16 @@ func (rs *restorer) restoreProtection(ctx context.Context) {
 		return
 	}
 	version := planhead.ShowVersion(v).Text
+	checked := []string{catalogue.CheckProtection, catalogue.CheckAccess} // by the old primary
+	for _, check := range catalogue.Checks() {
+		if check.Traffic {
+			checked = append(checked, check.Name)
+		}
+	}
 	_, err := rs.changes.execute(ctx, changeRequest{
 		To: version, IfMatch: planhead.ShowVersion(l.Version).Text,
 		Terms: api.ChangeOptions{
-			By: restoredBy, Reason: "restore the protection of plan " + version, Wait: api.WaitNone,
-			Bypass: []string{catalogue.CheckProtection, catalogue.CheckAccess}, // the old primary has checked these changes
+			By: restoredBy, Reason: "restore the protection of plan " + version, Wait: api.WaitNone, Bypass: checked,
 		},
 	})
 	if err == nil {

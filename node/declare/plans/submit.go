@@ -137,7 +137,7 @@ func (sb *submitter) promote(ctx context.Context, t api.ChangeOptions) (api.Chan
 		return api.Change{}, api.Errorf(api.Unavailable, "node %s cannot be promoted because it has no plan yet", sb.o.Node)
 	}
 	h, _ := sb.o.Heads.Newest()
-	term := max(l.Version.Term, h.Term) + 1
+	term := max(l.Version.Term, h.Term, 1) + 1 // this node may have missed the first term
 	p := proposal{source: cmp.Or(h.Source, l.Source), by: t.By, reason: t.Reason, bypass: t.Bypass, term: term}
 	if sb.file.source() == "file" {
 		p.source = sb.o.File

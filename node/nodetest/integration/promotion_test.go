@@ -128,14 +128,15 @@ func TestUnchangedFileIsNotProposed(t *testing.T) {
 }
 
 // promoteWithoutProtection promotes eu-1, which has missed the plan that protects an API. us-1 is left down.
-func promoteWithoutProtection(t *testing.T) (c *regionSet, lost api.PlanVersion) {
+// The document ends with before at first, and then with after.
+func promoteWithoutProtection(t *testing.T, before, after string) (c *regionSet, lost api.PlanVersion) {
 	t.Helper()
-	c = startRegions(t, shopAPI("192.0.2.1", ""), byAPI()[:2])
+	c = startRegions(t, shopPlan("192.0.2.1")+before, byAPI()[:2])
 	us, eu := c.list[0], c.list[1]
 	c.awaitReachable(t)
 	c.down(t, eu)
 	for _, address := range []string{"192.0.2.2", "192.0.2.3"} {
-		protected := api.Bundle{Document: shopAPI(address, ", subscriptionRequired: true")}
+		protected := api.Bundle{Document: shopPlan(address) + after}
 		must[api.Change](t)(us.Declare.Plans.Editor.PutPlan(t.Context(), protected, "", noWait()))
 	}
 	lost = us.plan(t).Version
@@ -145,28 +146,36 @@ func promoteWithoutProtection(t *testing.T) (c *regionSet, lost api.PlanVersion)
 	return c, lost
 }
 
-func shopAPI(address, keys string) string {
-	return shopPlan(address) + "apis: [{name: shop, serviceUrl: 'http://127.0.0.1:9'" + keys + "}]\n"
-}
+const (
+	openShop      = "apis: [{name: shop, serviceUrl: 'http://127.0.0.1:9'}]\n"
+	protectedShop = "apis: [{name: shop, serviceUrl: 'http://127.0.0.1:9', subscriptionRequired: true}]\n"
+)
 
 func TestPromotionWithoutChangesRestoresProtection(t *testing.T) {
 	t.Parallel()
-	c, _ := promoteWithoutProtection(t)
-	us, eu := c.list[0], c.list[1]
-	c.up(t, us)
-	c.allServe(t, "192.0.2.3")
-	wait(t, "one plan, and nothing left to resolve", func() bool {
-		problems := statusOf(t, us.Node, "plan_refused") + statusOf(t, eu.Node, "plan_superseded")
-		return us.plan(t).Version == eu.plan(t).Version && problems == ""
-	})
+	const pipeline = "access: {workloads: [{name: ci, issuer: 'http://127.0.0.1:9', audience: m, " +
+		"rules: [{claims: {sub: [a]}, role: admin}]}]}\n"
+	for name, ends := range map[string][2]string{"key": {openShop, protectedShop}, "access": {pipeline, ""}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c, _ := promoteWithoutProtection(t, ends[0], ends[1])
+			us, eu := c.list[0], c.list[1]
+			c.up(t, us)
+			c.allServe(t, "192.0.2.3")
+			wait(t, "one plan, and nothing left to resolve", func() bool {
+				problems := statusOf(t, us.Node, "plan_refused") + statusOf(t, eu.Node, "plan_superseded")
+				return us.plan(t).Version == eu.plan(t).Version && problems == ""
+			})
+		})
+	}
 }
 
 // TestPromotionReopensNothing changes the plan on both sides, so an operator must choose.
 func TestPromotionReopensNothing(t *testing.T) {
 	t.Parallel()
-	c, lost := promoteWithoutProtection(t)
+	c, lost := promoteWithoutProtection(t, openShop, protectedShop)
 	us, eu := c.list[0], c.list[1]
-	must[api.Change](t)(eu.Declare.Plans.Editor.PutPlan(t.Context(), api.Bundle{Document: shopAPI("192.0.2.4", "")}, "", noWait()))
+	must[api.Change](t)(eu.Declare.Plans.Editor.PutPlan(t.Context(), api.Bundle{Document: shopPlan("192.0.2.4") + openShop}, "", noWait()))
 	c.up(t, us)
 	wait(t, "us-1 refuses the plan, and eu-1 reports the other", func() bool {
 		return strings.Contains(statusOf(t, us.Node, "plan_refused"), "API shop would lose its subscription key") &&
