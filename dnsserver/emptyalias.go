@@ -10,7 +10,7 @@ import (
 // Resolvers give a negative answer to all their clients (RFC 7871 §7.4). PowerDNS Recursor does so
 // even if it has a scope, a TTL of 0 or no SOA record, and it shares SERVFAIL too. A CNAME keeps its
 // scope, so an empty answer for only some clients is a CNAME to an empty alias. That is a name such
-// as _no-aaaa.www, which has no AAAA records for any client.
+// as meridian-no-aaaa.www, which has no AAAA records for any client.
 //
 // Resolvers also follow a cached CNAME for other types, so the alias has all other records of the
 // name. If one of those is empty for the client too, it leads to an alias that lacks both types.
@@ -37,24 +37,26 @@ func typeSetOf(rrtype uint16) typeSet {
 	return 0
 }
 
-const emptyAliasPrefix = "_no-"
+// An alias must be a valid host name, because Android discards the addresses of any other.
+const (
+	emptyAliasPrefix = "meridian-no-"
+	oldAliasPrefix   = "_no-" // see Options.OldAliases
+)
 
-// label returns the first label of the empty alias that lacks the types in s.
-func (s typeSet) label() string {
-	return [...]string{
-		"", "_no-a", "_no-aaaa", "_no-a-aaaa", "_no-https", "_no-a-https", "_no-aaaa-https", "_no-address",
-	}[s]
+// suffix returns the end of the first label of the empty alias that lacks the types in s.
+func (s typeSet) suffix() string {
+	return [...]string{"", "a", "aaaa", "a-aaaa", "https", "a-https", "aaaa-https", "address"}[s]
 }
 
 // parseEmptyAlias returns the types that a name lacks, or 0 if its first label is not that of an
 // empty alias.
 func parseEmptyAlias(name []byte) typeSet {
-	label := name[1 : 1+name[0]]
-	if !bytes.HasPrefix(label, []byte(emptyAliasPrefix)) {
-		return 0
+	suffix, found := bytes.CutPrefix(name[1:1+name[0]], []byte(emptyAliasPrefix))
+	if !found {
+		suffix, found = bytes.CutPrefix(suffix, []byte(oldAliasPrefix))
 	}
-	for s := withA; s <= allTypes; s++ {
-		if string(label) == s.label() {
+	for s := withA; found && s <= allTypes; s++ {
+		if string(suffix) == s.suffix() {
 			return s
 		}
 	}
@@ -78,8 +80,13 @@ func (x *exchange) denyClient(o owner, scope uint8) {
 	if x.view.content.Snapshot.Answers(x.question.Profile).CNAME {
 		lacks = allTypes
 	}
+	prefix := emptyAliasPrefix
+	if old := x.worker.server.options.OldAliases; old != nil && old() {
+		prefix = oldAliasPrefix
+	}
 	var room [2 * maxName]byte
-	alias := append(append(append(room[:0], byte(len(lacks.label()))), lacks.label()...), name...)
+	alias := append(room[:0], byte(len(prefix)+len(lacks.suffix())))
+	alias = append(append(append(alias, prefix...), lacks.suffix()...), name...)
 	if !x.mayAlias(alias) {
 		x.denyFor(rcodeSuccess, 0)
 		return

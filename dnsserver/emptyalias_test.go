@@ -25,7 +25,7 @@ func aliasWorld(t *testing.T, signed bool) *signedWorld {
 	if err != nil {
 		t.Fatal(err)
 	}
-	records, problems := dnswire.ParseRecords("@ MX 1 mail\npay TXT hello\n_no-a.taken TXT mine", testZone, 300)
+	records, problems := dnswire.ParseRecords("@ MX 1 mail\npay TXT hello\nmeridian-no-a.taken TXT mine", testZone, 300)
 	if len(problems) > 0 {
 		t.Fatal(problems)
 	}
@@ -59,28 +59,28 @@ func TestEmptyAnswersAreNotShared(t *testing.T) {
 	const german, other = " +subnet=81.0.0.0/24", " +subnet=9.9.9.0/24"
 	long := strings.Repeat(strings.Repeat("x", 58)+".", 4) + "wild.gtm.test."
 	for _, signed := range []bool{false, true} {
-		apex := "_no-a.gtm.test. /8"
+		apex := "meridian-no-a.gtm.test. /8"
 		if signed {
 			apex = "NOERROR /8"
 		}
 		w := aliasWorld(t, signed)
 		for _, tt := range [][2]string{
-			{"A pay.gtm.test." + other, "_no-a.pay.gtm.test. /8"},
-			{"AAAA pay.gtm.test." + german, "_no-aaaa.pay.gtm.test. /16"},
-			{"AAAA pay.gtm.test. +subnet=2a00::/56", "_no-aaaa.pay.gtm.test. /16"},
-			{"A x.wild.gtm.test." + other, "_no-a.x.wild.gtm.test. /8"},
-			{"TXT named.gtm.test." + other, "_no-address.named.gtm.test. /2"},
+			{"A pay.gtm.test." + other, "meridian-no-a.pay.gtm.test. /8"},
+			{"AAAA pay.gtm.test." + german, "meridian-no-aaaa.pay.gtm.test. /16"},
+			{"AAAA pay.gtm.test. +subnet=2a00::/56", "meridian-no-aaaa.pay.gtm.test. /16"},
+			{"A x.wild.gtm.test." + other, "meridian-no-a.x.wild.gtm.test. /8"},
+			{"TXT named.gtm.test." + other, "meridian-no-address.named.gtm.test. /2"},
 			{"A gtm.test." + other, apex},
 
 			// An alias lacks its types for every client, and has the other records of its name.
-			{"AAAA _no-aaaa.pay.gtm.test. +subnet=8.0.0.0/24", "NOERROR /0"},
-			{"A _no-a.x.wild.gtm.test." + german, "NOERROR /0"},
-			{"TXT _no-address.named.gtm.test." + german, "NOERROR /0"},
-			{"A _no-aaaa.pay.gtm.test." + german, "198.51.100.1 /16"},
-			{"A _no-aaaa.pay.gtm.test." + other, "_no-a-aaaa.pay.gtm.test. /8"},
-			{"TXT _no-a.pay.gtm.test." + other, `"hello" /0`},
-			{"MX _no-a.gtm.test." + other, "1 mail.gtm.test. /0"},
-			{"NS _no-a.gtm.test." + other, "NOERROR /0"},
+			{"AAAA meridian-no-aaaa.pay.gtm.test. +subnet=8.0.0.0/24", "NOERROR /0"},
+			{"A meridian-no-a.x.wild.gtm.test." + german, "NOERROR /0"},
+			{"TXT meridian-no-address.named.gtm.test." + german, "NOERROR /0"},
+			{"A meridian-no-aaaa.pay.gtm.test." + german, "198.51.100.1 /16"},
+			{"A meridian-no-aaaa.pay.gtm.test." + other, "meridian-no-a-aaaa.pay.gtm.test. /8"},
+			{"TXT meridian-no-a.pay.gtm.test." + other, `"hello" /0`},
+			{"MX meridian-no-a.gtm.test." + other, "1 mail.gtm.test. /0"},
+			{"NS meridian-no-a.gtm.test." + other, "NOERROR /0"},
 
 			// These get no alias.
 			{"A pay.gtm.test.", "NOERROR /0"},
@@ -91,6 +91,19 @@ func TestEmptyAnswersAreNotShared(t *testing.T) {
 			if got := summary(w.ask(tt[0])); got != tt[1] {
 				t.Errorf("signed %v, %s: got %s, want %s", signed, tt[0], got, tt[1])
 			}
+		}
+	}
+}
+
+func TestEmptyAliasesDuringAnUpgrade(t *testing.T) {
+	w := aliasWorld(t, false)
+	for old, want := range map[bool]string{true: "_no-aaaa.pay.gtm.test. /16", false: "meridian-no-aaaa.pay.gtm.test. /16"} {
+		w.worker.server.options.OldAliases = func() bool { return old }
+		if got := summary(w.ask("AAAA pay.gtm.test. +subnet=81.0.0.0/24")); got != want {
+			t.Errorf("old aliases %v: got %s, want %s", old, got, want)
+		}
+		if got := summary(w.ask("A _no-aaaa.pay.gtm.test. +subnet=81.0.0.0/24")); got != "198.51.100.1 /16" {
+			t.Errorf("old aliases %v: got %s for an old alias, want the address", old, got)
 		}
 	}
 }

@@ -121,7 +121,7 @@ func TestAnswerIsDecision(t *testing.T) {
 		}
 		var got, want []netip.Addr
 		for _, rr := range m.Answer {
-			if alias, ok := rr.(*dns.CNAME); ok && alias.Target == "_no-a."+alias.Hdr.Name {
+			if alias, ok := rr.(*dns.CNAME); ok && alias.Target == "meridian-no-a."+alias.Hdr.Name {
 				continue
 			}
 			if rr.Header().Ttl != d.TTL {

@@ -46,12 +46,15 @@ type Options struct {
 	// below the apex of a zone and has no records of its own. The label is in lower case
 	// and valid only during the call. The function must not block, and may be nil.
 	UnknownLabel func(label []byte, resolver netip.Addr, now time.Time)
-	QueryLog     *QueryLog     // nil disables the query log
-	Cookies      CookieSecrets // if Current is zero, a random secret is used
-	Limits       Limits
-	RateLimit    RateLimit
-	Logger       *slog.Logger          // nil disables logging
-	Registerer   prometheus.Registerer // nil disables metrics
+	// OldAliases reports whether another name server of the zones knows only the empty aliases of
+	// release 0.6.0. It must not block, and may be nil.
+	OldAliases func() bool
+	QueryLog   *QueryLog     // nil disables the query log
+	Cookies    CookieSecrets // if Current is zero, a random secret is used
+	Limits     Limits
+	RateLimit  RateLimit
+	Logger     *slog.Logger          // nil disables logging
+	Registerer prometheus.Registerer // nil disables metrics
 
 	// SignaturesPerSecond limits the DNSSEC signatures for names that do not exist or match
 	// a wildcard. The default is 2500 per core.

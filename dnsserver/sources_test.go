@@ -54,7 +54,7 @@ func TestLimitedProfile(t *testing.T) {
 	for line, want := range map[string]string{
 		"A single.gtm.test +subnet=10.0.0.0/24": "REFUSED",
 		"HTTPS single.gtm.test":                 "REFUSED",
-		"A _no-aaaa.single.gtm.test":            "REFUSED",
+		"A meridian-no-aaaa.single.gtm.test":    "REFUSED",
 		"A x.apps.gtm.test":                     "REFUSED",
 		"MX alias.gtm.test":                     "REFUSED",
 		"ANY single.gtm.test":                   "NOERROR HINFO",

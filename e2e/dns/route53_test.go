@@ -110,7 +110,7 @@ func countAnswers(t *testing.T, at netip.AddrPort, query string, times int) map[
 	counts := map[string]int{}
 	for range times {
 		r := harness.MustAsk(t, at, query)
-		if answers := r.Answers(); len(answers) == 1 && strings.HasPrefix(answers[0], "_no-") {
+		if answers := r.Answers(); len(answers) == 1 && strings.HasPrefix(answers[0], "meridian-no-") {
 			// A resolver follows the alias that stands for an empty answer.
 			words := strings.Fields(query)
 			words[1] = answers[0]

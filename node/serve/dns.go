@@ -8,6 +8,7 @@ import (
 	"meridian/admin/api"
 	"meridian/node/base"
 	"meridian/node/base/lifecycle"
+	"meridian/node/base/members"
 	"meridian/node/base/members/nodereport"
 	"meridian/node/declare"
 	"meridian/node/observe"
@@ -27,6 +28,7 @@ func newDNS(b *base.Stage, st *state.Stage, d *declare.Stage, o *observe.Stage, 
 		UnknownLabel: o.Beacon.Lookup, LeftToOthers: o.Reach.LeftToOthers, CAAIdentity: certs.CAAIdentity,
 		NoSockets: b.System.NoDNSSockets, Random: b.System.Random("dns"),
 		Group: b.Group, State: b.Files, Startup: b.Startup, Logger: b.Log, Registerer: b.Registry,
+		OldAliases: func() bool { return slices.ContainsFunc(b.Members.Known(), members.Registration.NeedsOldAliases) },
 	})
 	st.Inputs.Swap = s.Publish
 	// A name server that only lacks a signing key already refuses that zone.

@@ -39,9 +39,10 @@ type Options struct {
 	LeftToOthers func(netip.Addr) bool
 	CAAIdentity  delegation.CAAIdentity
 
-	// Update and UnknownLabel are passed to dnsserver.Options. They may be nil.
+	// Update, UnknownLabel and OldAliases are passed to dnsserver.Options. They may be nil.
 	Update       func(ctx context.Context, key dnswire.Name, edits []dnsserver.TextEdit) error
 	UnknownLabel func(label []byte, resolver netip.Addr, now time.Time)
+	OldAliases   func() bool
 
 	Group      *lifecycle.Group
 	State      *statefile.Dir
@@ -119,6 +120,7 @@ func (s *NameServer) Bind() error {
 		},
 		Update:       o.Update,
 		UnknownLabel: o.UnknownLabel,
+		OldAliases:   o.OldAliases,
 		QueryLog:     queryLog,
 		Limits:       o.Config.TCP,
 		RateLimit:    o.Config.RateLimit,

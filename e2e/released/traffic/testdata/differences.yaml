@@ -21,3 +21,7 @@ policies:
   - reason: set-query-parameter moved an overridden parameter to the end.
     requests: [query]
     want: ["GET /?a=x+y%2F%26%C3%A9&b=1&d=%2F+e&b=2\n", "client: 204"]
+empty-answers:
+  - reason: Android discarded addresses that it got through an alias with a leading underscore.
+    requests: [unlisted/A]
+    want: ["CNAME meridian-no-a.subnet.gtm.example."]
