@@ -115,6 +115,7 @@ func (c *compiler) compileParts() {
 	hosts.checkTargetLoops()
 	hosts.checkGatewayLoops()
 	hosts.findUses()
+	hosts.withholdHTTPSRecords()
 	profiles.suggestSingleActive()
 	monitors.activationRules()
 	monitors.compile()

@@ -2,6 +2,7 @@ package configs
 
 import (
 	"slices"
+	"strings"
 
 	"meridian/configs/yamldoc"
 	"meridian/dnsserver/dnsconfig"
@@ -76,4 +77,42 @@ func bindingOf(gateways []*Gateway, chosen func(*Gateway) bool) (b dnsconfig.Ser
 		b, ok = dnsconfig.ServiceBinding{ALPN: g.ALPN, Port: g.Port}, true
 	}
 	return b, ok
+}
+
+// withholdHTTPSRecords finds the profiles that do not work over TLS, because a host has no certificate
+// or an API accepts only plain requests. An HTTPS record forbids browsers to use HTTP (RFC 9460 §9.5).
+func (c *hostCompiler) withholdHTTPSRecords() {
+	certified := map[routing.LocationName][][]string{} // the distinct lists of each location
+	for i := range c.out.Gateways {
+		g := &c.out.Gateways[i]
+		same := func(names []string) bool { return slices.Equal(names, g.Certified) }
+		if g.Registered && !g.Behind && g.Certified != nil && !slices.ContainsFunc(certified[g.Location], same) {
+			certified[g.Location] = append(certified[g.Location], g.Certified)
+		}
+	}
+	c.out.NoHTTPS = map[routing.ProfileID]bool{}
+	for host, id := range c.out.Hosts {
+		if slices.ContainsFunc(c.out.Uses[id].APIs, c.needsPlainHTTP) || c.lacksCertificate(host, id, certified) {
+			c.out.NoHTTPS[id] = true
+		}
+	}
+}
+
+func (c *hostCompiler) needsPlainHTTP(api int) bool {
+	accepts := func(protocol string) bool { return slices.Contains(c.out.APIs[api].Protocols, protocol) }
+	return accepts("http") && !accepts("https") || accepts("ws") && !accepts("wss")
+}
+
+// lacksCertificate reports whether a profile can answer with a gateway that has no certificate for a host.
+func (c *hostCompiler) lacksCertificate(
+	host string, profile routing.ProfileID, certified map[routing.LocationName][][]string,
+) bool {
+	_, parent, _ := strings.Cut(host, ".")
+	lacks := func(names []string) bool {
+		return !slices.Contains(names, host) && !slices.Contains(names, "*."+parent)
+	}
+	leadsThere := func(e routing.Endpoint) bool { return slices.ContainsFunc(certified[e.Target.Location], lacks) }
+	return slices.ContainsFunc(routing.WalkProfiles(profile, c.profiles.children, nil), func(id routing.ProfileID) bool {
+		return slices.ContainsFunc(c.out.Plan.Profiles[id].Endpoints, leadsThere)
+	})
 }

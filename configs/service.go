@@ -45,6 +45,7 @@ type Service struct {
 	HTTPS      map[routing.EndpointID]dnsconfig.ServiceBinding // HTTPS record data for endpoints whose gateways all use TLS
 
 	LocationHTTPS map[routing.LocationName]dnsconfig.ServiceBinding // the same for locations
+	NoHTTPS       map[routing.ProfileID]bool                        // the profiles that must not get an HTTPS record
 
 	DNSSEC     DNSSEC                  // the defaults; use DNSSECOf for Enabled and DeleteDS
 	ZoneDNSSEC map[dnswire.Name]DNSSEC // the zones that have their own settings
@@ -157,6 +158,8 @@ type Gateway struct {
 	Port     uint16
 	TLS      bool
 	ALPN     []string // application protocols for the HTTPS record; empty if they are unknown
+
+	Certified []string // as in intent.Node
 
 	// Behind is set for a registered gateway in a location that lists a load balancer. Clients
 	// reach the gateway through that load balancer, so its addresses are not in the

@@ -187,6 +187,46 @@ func TestHTTPSRecordNeedsKnownProtocols(t *testing.T) {
 	}
 }
 
+func TestHTTPSRecordNeedsWorkingTLS(t *testing.T) {
+	const document = `name: www
+zone: gtm.test
+nameServers: [{name: ns1.example.net}, {name: ns2.example.net}]
+locations: [{name: westus2, sku: {capacity: 1}}, {name: westeurope, sku: {capacity: 1}}]
+profiles:
+  - {name: us, trafficRoutingMethod: Priority, endpoints: [{name: a, location: westus2}]}
+  - {name: eu, trafficRoutingMethod: Priority, endpoints: [{name: a, location: westeurope}]}
+`
+	const alias = "hostnames: [{name: shop.example.com, dns: cname, profile: us}]"
+	const api = "apis: [{name: a, path: /, hosts: [eu.gtm.test], serviceUrl: 'http://10.0.0.1', protocols: [%s]}]"
+	for name, tt := range map[string]struct {
+		more, want string // want lists the profiles without a record
+		us, eu     []string
+	}{
+		"unknown certificates":  {"", "", nil, nil},
+		"no names":              {"", "us www", []string{}, nil},
+		"wildcard":              {"", "", []string{"*.gtm.test"}, []string{"*.gtm.test"}},
+		"one name":              {"", "eu us", []string{"www.gtm.test"}, []string{"www.gtm.test"}},
+		"one location lacks it": {"", "www", []string{"*.gtm.test"}, []string{"eu.gtm.test"}},
+		"uncovered host name":   {alias, "us", []string{"*.gtm.test"}, nil},
+		"covered host name":     {alias, "", []string{"*.example.com", "*.gtm.test"}, nil},
+		"API without TLS":       {fmt.Sprintf(api, "http"), "eu", nil, nil},
+		"API with both":         {fmt.Sprintf(api, "http, https"), "", nil, nil},
+	} {
+		us, eu := registered("westus2", "us-1", "192.0.2.1"), registered("westeurope", "eu-1", "192.0.2.2")
+		us.Certified, eu.Certified = tt.us, tt.eu
+		s := compileWith(t, document+tt.more, []configs.Gateway{us, eu})
+		var got []string
+		for _, profile := range []string{"eu", "us", "www"} {
+			if s.NoHTTPS[s.Hosts[profile+".gtm.test"]] {
+				got = append(got, profile)
+			}
+		}
+		if strings.Join(got, " ") != tt.want {
+			t.Errorf("%s: got no record for %v, want none for %q", name, got, tt.want)
+		}
+	}
+}
+
 func TestWarningsAfterMigration(t *testing.T) {
 	const head = "name: www\nzone: gtm.test\nnameServers: [{name: ns1.example.net}, {name: ns2.example.net}]\n"
 	const records, regional = "records: |\n  ", "locations: [{name: us-east-1}]\nprofiles: [{name: a, endpoints: [{name: a, location: us-east-1"

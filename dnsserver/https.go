@@ -104,6 +104,9 @@ func (v *View) secureProfiles() []bool {
 			}
 		}
 	}
+	for p := range v.content.NoHTTPS {
+		secure[p] = false
+	}
 	return secure
 }
 

@@ -26,6 +26,7 @@ type Content struct {
 	// with the same port and protocols.
 	HTTPS         map[routing.EndpointID]ServiceBinding
 	LocationHTTPS map[routing.LocationID]ServiceBinding
+	NoHTTPS       map[routing.ProfileID]bool // the profiles that never get one
 	// Lifetimes has the endpoints whose addresses are those of a name: they limit
 	// the TTL of answers.
 	Lifetimes map[routing.EndpointID]Lifetime

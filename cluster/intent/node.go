@@ -49,6 +49,8 @@ type Node struct {
 
 	// PrefersHTTP1 is true if the gateway's TLS listener prefers HTTP/1.1.
 	PrefersHTTP1 bool `json:"prefersHTTP1,omitempty"`
+	// Certified lists the names and wildcards of the gateway's certificates, sorted. It is nil if they are unknown.
+	Certified []string `json:"certified,omitzero"`
 
 	// LoadBalancer is the host:port through which nodes on other networks reach this one.
 	LoadBalancer string `json:"loadBalancer,omitempty"`

@@ -69,8 +69,8 @@ func (r *Registrar) Register() {
 }
 
 // Renew registers this node again if its registration is about to expire, or if its
-// expiry time or its gateway's address has changed, and reports whether it did. The node
-// calls it every second.
+// expiry time or its gateway's address or certificates have changed, and reports whether it did.
+// The node calls it every second.
 func (r *Registrar) Renew() (renewed bool) {
 	describe := r.describe.Load()
 	if describe == nil {
@@ -81,7 +81,8 @@ func (r *Registrar) Renew() (renewed bool) {
 	after := now.ForgetAfter
 	for _, e := range r.o.Registrations.Of(string(r.transport.ID())) {
 		moved := now.GatewayPort != 0 && (e.Value.GatewayPort != now.GatewayPort || e.Value.GatewayTLS != now.GatewayTLS ||
-			e.Value.GatewayHost != now.GatewayHost || !slices.Equal(e.Value.Gateways, now.Gateways))
+			e.Value.GatewayHost != now.GatewayHost || !slices.Equal(e.Value.Gateways, now.Gateways) ||
+			!slices.Equal(e.Value.Certified, now.Certified))
 		due := after > 0 && e.Record.Age >= e.Value.Renewal()
 		if moved || due || r.o.Registrations.Any.Outdated(e.Record.Key) || e.Value.ForgetAfter != after {
 			r.Register()

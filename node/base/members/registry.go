@@ -109,7 +109,7 @@ func gatewayOf(r Registration) configs.Gateway {
 	g := configs.Gateway{
 		Location: r.Place, Name: r.Name, Port: uint16(r.GatewayPort), TLS: r.GatewayTLS, //nolint:gosec // validated: a port
 		Balancer: r.LoadBalanced, Leaving: r.LoadBalanced && r.State != intent.Active, ALPN: configs.ALPN(r.PrefersHTTP1),
-		NoBackend: r.NoBackend,
+		NoBackend: r.NoBackend, Certified: r.Certified,
 	}
 	if host, err := dnswire.ParseHostName(r.GatewayHost); err == nil && r.GatewayHost != "" {
 		g.Hosts = []dnswire.Name{host}

@@ -149,6 +149,9 @@ func (ad *Address) DescribeGateway(me *intent.Node) {
 	port, withTLS := ad.publicPort()
 	me.Gateways, me.GatewayHost, me.GatewayTLS = a.addrs, a.host, withTLS
 	me.PrefersHTTP1 = c.Listen[c.Public(true)].PreferHTTP1
+	if withTLS {
+		me.Certified = ad.certifiedNames()
+	}
 	me.GatewayPort = cmp.Or(servicePort(a.ports, port), a.port, port)
 	if awaitsCertificate := !withTLS && c.Listen[c.Public(true)].TLS != nil; !awaitsCertificate {
 		me.GatewayPort = cmp.Or(c.AdvertisePort, me.GatewayPort)
@@ -184,6 +187,25 @@ func (ad *Address) publicPort() (port int, withTLS bool) {
 		port = a.Port
 	}
 	return port, ad.opts.Config.Listen[at].TLS != nil
+}
+
+// certifiedNames returns intent.Node.Certified. Names that do not fit only lose their HTTPS records.
+func (ad *Address) certifiedNames() []string {
+	const maxNames = 100
+	store, names := ad.gateway.Certificates(), []string{}
+	for _, file := range store.States() {
+		names = append(names, strings.Fields(strings.ToLower(file.Names))...)
+	}
+	if ordered := ad.opts.Live().Service.Certificates; ordered != nil {
+		for _, host := range ordered.Hosts {
+			if len(names) < maxNames && store.Has(host) {
+				names = append(names, host)
+			}
+		}
+	}
+	slices.Sort(names)
+	names = slices.Compact(names)
+	return names[:min(len(names), maxNames)]
 }
 
 // probedName returns the server name in probes of gateways, or "" if there is none. l may be nil.

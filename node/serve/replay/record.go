@@ -69,6 +69,7 @@ type registration struct {
 	Port       uint16               `json:"port,omitempty"`
 	TLS        bool                 `json:"tls,omitempty"`
 	ALPN       []string             `json:"alpn,omitempty"`
+	Certified  []string             `json:"certified,omitzero"`
 	Behind     bool                 `json:"behind,omitempty"`
 	Balancer   bool                 `json:"balancer,omitempty"`
 	Nodes      []string             `json:"nodes,omitempty"`

@@ -143,7 +143,10 @@ func (g *Generation) WithEndpoints(changed map[routing.EndpointID]routing.Endpoi
 
 // content returns the input from which the DNS server builds its answers.
 func (g *Generation) content(s *routing.Snapshot) dnsserver.Content {
-	return dnsserver.Content{Zones: g.zones, Keys: g.Service.UpdateKeys, Snapshot: s, HTTPS: g.Service.HTTPS, LocationHTTPS: g.atPlaces, Unwrap: geo.Unwrap}
+	return dnsserver.Content{
+		Zones: g.zones, Keys: g.Service.UpdateKeys, Snapshot: s, Unwrap: geo.Unwrap,
+		HTTPS: g.Service.HTTPS, LocationHTTPS: g.atPlaces, NoHTTPS: g.Service.NoHTTPS,
+	}
 }
 
 func zonesOf(s *configs.Service, serial uint32) []dnsserver.Zone {
