@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"io"
 	"net"
+	"slices"
 	"testing"
 	"time"
 
@@ -41,4 +42,23 @@ func TestTunnelEviction(t *testing.T) {
 			t.Errorf("got %x and %v, %v after the eviction; want a Close frame and EOF within the grace period", got, err, late)
 		}
 	})
+}
+
+// sizeRecorder returns messages of the given lengths, and records the sizes of the buffers.
+type sizeRecorder struct{ messages, sizes []int }
+
+func (r *sizeRecorder) Read(p []byte) (int, error) {
+	if len(r.sizes) == len(r.messages) {
+		return 0, io.EOF
+	}
+	r.sizes = append(r.sizes, len(p))
+	return min(len(p), r.messages[len(r.sizes)-1]), nil
+}
+
+func TestBufferGrowsWithTheMessages(t *testing.T) {
+	from := &sizeRecorder{messages: []int{10, 10, 1000, 1000}}
+	err := (&direction{to: io.Discard, from: from}).copy()
+	if want := []int{smallBuffer, smallBuffer, smallBuffer, largeBuffer}; err != nil || !slices.Equal(from.sizes, want) {
+		t.Errorf("got buffers of %v bytes and %v, want %v", from.sizes, err, want)
+	}
 }

@@ -60,14 +60,18 @@ func (t *tunnel) run(d *direction) {
 	}
 }
 
-const tunnelBufferSize = 8 << 10
+// Most tunnels are idle or carry short messages, so a buffer grows only once a read has filled it.
+const smallBuffer, largeBuffer = 512, 8 << 10
 
 func (d *direction) copy() error {
-	buffer := make([]byte, tunnelBufferSize)
+	buffer := make([]byte, smallBuffer)
 	for {
 		n, err := d.from.Read(buffer)
 		if n > 0 {
 			err = cmp.Or(d.write(buffer[:n]), err)
+		}
+		if n == smallBuffer && len(buffer) == smallBuffer {
+			buffer = make([]byte, largeBuffer)
 		}
 		if errors.Is(err, io.EOF) {
 			return nil
