@@ -33,6 +33,7 @@ func TestAddToFilesOfInit(t *testing.T) {
 	const gateways, region = "--backend eastus=http://10.0.0.1 ", "--backend http://10.0.0.3 --backend pay=http://10.0.0.4"
 	for _, tt := range []struct{ init, service, location, want string }{
 		{gateways + "--tls none", gateways, region, "{id: japaneast-backend1}"},
+		{gateways + "--tls none", gateways + "--protocol TCP", region, "protocol: TCP"},
 		{gateways + "--tls private-ca", gateways, region, "certificate: generated.crt"},
 		{gateways + "--tls acme --acme-agree-terms", gateways, region, "tls: true\n  redirectToHttps"},
 		{"--target eastus=192.0.2.9 --port 81", "--path /pay", "--target 192.0.2.8 --profile pay", "[192.0.2.8], port: 81"},

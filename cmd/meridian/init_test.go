@@ -76,6 +76,12 @@ func TestInitFlags(t *testing.T) {
 			[]string{"\"203.0.113.10:80\"\n", `allow: ["127.0.0.1", "::1"]`, "sku: {capacity: 2}"},
 		},
 		{
+			"gateways that only connect to check their backends",
+			append(two, "--backend", "West US 2=http://10.0.1.5:9001", "--tls", "none", "--protocol", "tcp"),
+			[]string{"gossip.key", "secrets.key", "service.yaml", "westeurope-1.yaml", "westus2-1.yaml"},
+			[]string{`url: "http://10.0.1.5:9001"`, "probe: {protocol: TCP}"},
+		},
+		{
 			"local trial without gateways",
 			[]string{"--local", "--zone", "gtm.test", "--node", "westus2=127.0.0.11", "--node", "westeurope=127.0.0.12", "--target", "westus2=127.0.0.1"},
 			[]string{"gossip.key", "secrets.key", "service.yaml", "westeurope-1.yaml", "westus2-1.yaml"},
@@ -315,6 +321,7 @@ func TestInitRefusals(t *testing.T) {
 		{append(gateways, "--tls", "none", "--backend", "West US 2=http://203.0.113.10:8053"), "which Meridian needs"},
 		{append(gateways, "--tls", "private-ca", "--backend", "West US 2=http://10.0.0.9", "--hostname", "bücher.test"), "xn-- form"},
 		{[]string{"--zone", "gtm.test", "--node", "westus2=203.0.113.10", "--backend", "westus2=http://10.0.0.9", "--port", "81"}, "--port and --protocol apply only"},
+		{[]string{"--zone", "gtm.test", "--node", "westus2=203.0.113.10", "--backend", "westus2=http://10.0.0.9", "--protocol", "TCP", "--path", "/a"}, "--path cannot be used"},
 		{append(gateways, "--tls", "none", "--protocol", "TCP", "--port", "5432"), "HTTP and HTTPS servers only"},
 		{append(good, "--reference", "resolver"), "node.yaml:"},
 		{append(good, "--image", "meridian:v1"), "require --kubernetes"},

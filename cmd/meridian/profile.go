@@ -98,7 +98,6 @@ func newService(a *globalFlags) *cobra.Command {
 	f.IntVar(&s.Port, "port", 0, "port of the health check (default: 80 or 443 with --target, otherwise that of the location)")
 	f.StringVar(&s.ProbePath, "path", "", pathUsage)
 	add.MarkFlagsMutuallyExclusive("backend", "target", "location")
-	add.MarkFlagsMutuallyExclusive("backend", "protocol")
 	add.MarkFlagsMutuallyExclusive("backend", "port")
 	cmd := group("service", add, subcommand("list", runQuery(a, listServices, writeProfiles)))
 	addProfileCommands(cmd, newProfile(a))

@@ -27,6 +27,9 @@ func (s *ServiceAdd) Build(x *Addition, name string) error {
 	if err := choose(&s.Method, s.Method, methods()); err != nil {
 		return fmt.Errorf("--routing-method: %w", err)
 	}
+	if s.Gateways && s.Protocol != "" && (!strings.EqualFold(s.Protocol, "TCP") || s.ProbePath != "") {
+		return errors.New("with --backend, --protocol must be TCP, and cannot be combined with --path")
+	}
 	if err := s.findSites(&x.plan); err != nil {
 		return err
 	}
@@ -164,7 +167,9 @@ func (s *ServiceAdd) addAPI(x *Addition, hosts []string) {
 	var members []object
 	for _, b := range s.Backends() {
 		value := object{"url": b.URL.String(), "probe": object{}}
-		if s.ProbePath != "" {
+		if s.Protocol != "" {
+			value["probe"] = object{"protocol": "TCP"}
+		} else if s.ProbePath != "" {
 			value["probe"] = object{"path": s.ProbePath}
 		}
 		if b.Region != "" {

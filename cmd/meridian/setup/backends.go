@@ -90,18 +90,23 @@ func (s *Installation) hasOnlyURLs() bool {
 }
 
 // checkUnusedFlags rejects --port and --protocol if every backend is a URL, because
-// they would have no effect.
+// they would have no effect. The exception is TCP, which selects the protocol of the probes.
 func (s *Installation) checkUnusedFlags(hasFlag func(string) bool) error {
-	if s.hasOnlyURLs() && (hasFlag("port") || hasFlag("protocol")) {
-		return errors.New("--port and --protocol apply only to backends that are not URLs; put the scheme and port in each --backend URL instead")
+	if s.hasOnlyURLs() && (hasFlag("port") || hasFlag("protocol") && s.Protocol != "TCP") {
+		return errors.New("--port and --protocol apply only to backends that are not URLs, except for --protocol TCP; " +
+			"put the scheme and port in each --backend URL instead")
+	}
+	if s.hasOnlyURLs() && s.Protocol == "TCP" && hasFlag("path") {
+		return errors.New("--path cannot be used with --protocol TCP, whose health checks only connect")
 	}
 	return nil
 }
 
 // checkBackends rejects backends that the gateways could not serve.
 func (s *Installation) checkBackends() error {
-	if s.Protocol == "TCP" {
-		return errors.New("init configures gateways for HTTP and HTTPS servers only; for TCP, use a DNS-only setup, or add listeners to service.yaml afterwards")
+	if s.Protocol == "TCP" && !s.hasOnlyURLs() {
+		return errors.New("init configures gateways for HTTP and HTTPS servers only; pass their URLs to check them with TCP, " +
+			"and for other servers, use a DNS-only setup or add listeners to service.yaml afterwards")
 	}
 	if i := slices.IndexFunc(s.servers(), isDualStack); i >= 0 {
 		return fmt.Errorf("backend %q must be one address or a host name", s.servers()[i])

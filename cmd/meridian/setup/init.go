@@ -98,7 +98,7 @@ func (c *Init) Complete() error {
 			return fmt.Errorf("%w; to run without prompts, pass %s", err, missing)
 		}
 	}
-	if c.Port == 0 {
+	if c.Port == 0 && !c.hasOnlyURLs() {
 		if err := c.setPort(c.PortFlag); err != nil {
 			return fmt.Errorf("--port: %w", err)
 		}
