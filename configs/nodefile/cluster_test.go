@@ -106,7 +106,7 @@ gateway: {listen: [{address: "127.0.1.1:8080"}, {address: "127.0.1.1:8081"}, {ad
 		t.Errorf("direct (-want +got):\n%s", diff)
 	}
 	want := gatewayconfig.Limits{
-		Connections: 10_000, HeaderBytes: 64 << 10, Header: 10 * time.Second, Idle: 2 * time.Minute,
+		HeaderBytes: 64 << 10, Header: 10 * time.Second, Idle: 2 * time.Minute,
 		Stall: time.Minute, Relays: 4096, LateRequests: time.Minute,
 	}
 	if g.Limits != want || g.Public(true) != 0 {

@@ -320,7 +320,8 @@ type DirectSection struct {
 
 // GatewayLimitsSection sets limits and timeouts for the clients of a gateway.
 type GatewayLimitsSection struct {
-	// Maximum number of open client connections. Default: 10000.
+	// Maximum number of open client connections on each port. Default: 8 for each MiB of memory of
+	// the container or machine, up to 10000.
 	MaxConnections int `json:"maxConnections,omitempty" rule:"min=1,max=1000000"`
 	// Maximum size of a request's headers, in bytes. Default: 65536.
 	MaxHeaderBytes int `json:"maxHeaderBytes,omitempty" rule:"min=4096,max=1048576"`

@@ -163,7 +163,7 @@ func (c *compiler) keyPair(d *ListenerSection, p *yamldoc.Path) *KeyPair {
 
 func (c *compiler) gatewayLimits(d *GatewayLimitsSection, p *yamldoc.Path) gatewayconfig.Limits {
 	return gatewayconfig.Limits{
-		Connections: cmp.Or(d.MaxConnections, 10_000),
+		Connections: d.MaxConnections, // 0 selects a default that depends on the machine
 		HeaderBytes: cmp.Or(d.MaxHeaderBytes, 64<<10),
 		Header:      c.timeout(d.HeaderTimeout, 10*time.Second, 5*time.Minute, p.Key("headerTimeout")),
 		Idle:        c.timeout(d.IdleTimeout, 2*time.Minute, time.Hour, p.Key("idleTimeout")),

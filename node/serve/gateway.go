@@ -63,7 +63,8 @@ func newGateway(b *base.Stage, st *state.Stage, d *declare.Stage, o *observe.Sta
 	sockets := edge.New(edge.Options{
 		Node: c.Name, Location: c.Location, Config: c.Gateway, Live: live, APIs: apis, Router: router, Address: address,
 		Peers: b.Members, Group: b.Group, Startup: b.Startup, Logger: b.Log, Registerer: b.Registry,
-		IsHealthCheck: func(r *http.Request) bool { return healthprobe.IsSigned(r, b.GossipKeys.Verify) },
+		IsHealthCheck:   func(r *http.Request) bool { return healthprobe.IsSigned(r, b.GossipKeys.Verify) },
+		AvailableMemory: load.AvailableMemory(),
 		CatchUp: func(ctx context.Context) {
 			counts.CatchUp(ctx)
 			apis.ReplayPurges()

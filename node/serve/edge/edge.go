@@ -43,7 +43,8 @@ type Options struct {
 	Peers   *members.Members
 	CatchUp func(context.Context) // fetches the quota counters of other gateways
 
-	IsHealthCheck func(*http.Request) bool // see gateway.Options
+	IsHealthCheck   func(*http.Request) bool // see gateway.Options
+	AvailableMemory uint64                   // how many bytes the process may use, or 0 if that is unknown
 
 	Group      *lifecycle.Group
 	Startup    *startup.Starter

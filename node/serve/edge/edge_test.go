@@ -114,3 +114,16 @@ func TestGateway(t *testing.T) {
 		}
 	}
 }
+
+func TestConnectionLimitFollowsMemory(t *testing.T) {
+	for _, tt := range []struct {
+		memory           uint64
+		configured, want int
+	}{{256 << 20, 0, 2048}, {64 << 30, 0, 10_000}, {0, 0, 10_000}, {256 << 20, 50_000, 50_000}} {
+		ed := &Edge{opts: Options{Config: &nodefile.Gateway{}, AvailableMemory: tt.memory}}
+		ed.opts.Config.Limits.Connections = tt.configured
+		if got := ed.limits().Connections; got != tt.want {
+			t.Errorf("%d bytes, maxConnections %d: got %d, want %d", tt.memory, tt.configured, got, tt.want)
+		}
+	}
+}

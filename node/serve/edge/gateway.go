@@ -1,6 +1,7 @@
 package edge
 
 import (
+	"cmp"
 	"crypto/tls"
 	"fmt"
 	"io"
@@ -9,6 +10,7 @@ import (
 	"os"
 
 	"meridian/gateway"
+	"meridian/gateway/gatewayconfig"
 	"meridian/gateway/l4"
 	"meridian/gateway/mtls"
 	"meridian/gateway/sampling"
@@ -51,7 +53,7 @@ func (ed *Edge) OpenGateway(g GatewayOptions) (err error) {
 		Relayed: ed.apis.Invalidate, HasAPI: ed.apis.HasAPI, Stranded: ed.Stranded, ActivityOf: g.ActivityOf, Routed: g.Routed,
 		Random: g.Random, ServedNames: ed.servedNames, OpenFiles: fdlimit.Get(),
 		IsHealthCheck: ed.opts.IsHealthCheck, TrustedHeaders: c.TrustedProxyHeaders,
-		Limits: c.Limits, Trusted: c.TrustedProxies, Redirect: c.Redirect, ProfileOf: ed.countedProfile, GateOf: g.GateOf,
+		Limits: ed.limits(), Trusted: c.TrustedProxies, Redirect: c.Redirect, ProfileOf: ed.countedProfile, GateOf: g.GateOf,
 		Logger: ed.opts.Logger.With("component", "gateway"), Registerer: ed.opts.Registerer, Issued: g.Issued, MutualTLS: ed.mutualTLS,
 	}
 	for _, l := range c.Listen {
@@ -76,6 +78,15 @@ func (ed *Edge) OpenGateway(g GatewayOptions) (err error) {
 	ed.opts.Group.OnStop("gateway", ed.gateway.Shutdown)
 	ed.opts.Address.Open(ed.gateway)
 	return ed.openListeners(g.Samples)
+}
+
+// limits returns the configured limits, with the default for the connections. An idle WebSocket with TLS
+// takes about 55 KiB. The rest is left for garbage, socket buffers, bodies and the cache.
+func (ed *Edge) limits() gatewayconfig.Limits {
+	const perConnection, most = 128 << 10, 10_000
+	l, affordable := ed.opts.Config.Limits, int(min(ed.opts.AvailableMemory/perConnection, most))
+	l.Connections = cmp.Or(l.Connections, affordable, most)
+	return l
 }
 
 // mutualTLS returns the rules for client certificates in the active plan, or nil if
