@@ -52,6 +52,7 @@ type exchange struct {
 	route       Route
 	unlocated   bool // residency ignores the client's address
 	gate        Gate // nil if the request is not steered
+	overShare   bool // the service has reached its share, so this gateway is full for it
 	service     *fairshare.Service
 
 	// Set while the request is forwarded.

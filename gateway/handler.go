@@ -159,8 +159,8 @@ type localTransport struct{ x *exchange }
 // RoundTrip implements http.RoundTripper.
 func (t localTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	x, rec := t.x, &t.x.record
-	// The single active location, the route and automatic steering can each relay the request first.
-	if x.followActive() || x.tryRelay(x.route.Decision, record.Failover{}) || x.steer() {
+	// The single active location, the route, steering and a full gateway can each relay the request first.
+	if x.followActive() || x.tryRelay(x.route.Decision, record.Failover{}) || x.steer() || x.overflow() {
 		return nil, record.ErrRelayed
 	}
 	if x.admission != nil {

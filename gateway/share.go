@@ -1,11 +1,16 @@
 package gateway
 
-import "meridian/gateway/fairshare"
+import (
+	"meridian/gateway/disposition"
+	"meridian/gateway/fairshare"
+	"meridian/gateway/record"
+	"meridian/routing/outlier"
+)
 
 // Shares returns the record of what each service holds.
 func (g *Gateway) Shares() *fairshare.Ledger { return g.shares }
 
-// takeShare counts the request for its service, or refuses it if the service holds more than its share.
+// takeShare counts the request for its service, or refuses it if the service holds too much.
 func (x *exchange) takeShare() bool {
 	var id fairshare.ID
 	if x.g.opts.ProfileOf != nil {
@@ -14,9 +19,11 @@ func (x *exchange) takeShare() bool {
 	}
 	s := x.g.shares.Arrive(id, x.start)
 	x.service, x.record.Service = s, s
-	if !x.takeProbeSlot() && !x.conn.Admit(s) {
+	if !x.takeProbeSlot() && !x.conn.Admit(s, fairshare.Share) {
 		x.closeConn = x.closeConn || x.in.ProtoMajor < 2 || x.conn.Unshared()
-		return x.refuse(ReasonOverShare)
+		if x.overShare = x.conn.Admit(s, x.overflowRoom()); !x.overShare {
+			return x.refuseOverShare()
+		}
 	}
 	x.holdsShare = true
 	x.conn.Enter(s)
@@ -24,6 +31,37 @@ func (x *exchange) takeShare() bool {
 		s.AddDescriptors(1)
 	}
 	return false
+}
+
+func (x *exchange) overflowRoom() fairshare.Stretch {
+	if x.r.Header["Upgrade"] != nil {
+		return fairshare.TunnelOverflow
+	}
+	return fairshare.RequestOverflow
+}
+
+// refuseOverShare refuses the request, and tells steering that the service has failed here. The request
+// does not count towards the load of the location, because that would move other services too.
+func (x *exchange) refuseOverShare() bool {
+	if x.g.opts.GateOf != nil && !x.probe && !x.arrival.Relayed && x.route.Action.MayServe() {
+		if gate := x.g.opts.GateOf(x.arrival.Host); gate != nil {
+			gate.Meters().Stayed.Count(outlier.Failed, x.arrival.Client.Addr(), x.start)
+		}
+	}
+	return x.refuse(ReasonOverShare)
+}
+
+// overflow relays a request that exceeds the share of its service, and reports whether it did. Steering
+// counts it as failed here, so that DNS moves the clients of this service before requests are refused.
+func (x *exchange) overflow() bool {
+	if !x.overShare || x.conn.Pinned() || record.HasConnectionAuth(x.r.Header) {
+		return false
+	}
+	if !x.tryRelay(x.route.Then(disposition.Full), record.Failover{}) {
+		return false
+	}
+	x.measured.End(outlier.Failed, x.now())
+	return true
 }
 
 // takeProbeSlot reports whether the request is a health check that is admitted regardless of its service's share,

@@ -5,12 +5,16 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
+	"meridian/gateway/disposition"
 	"meridian/gateway/fairshare"
+	"meridian/gateway/record"
 	"meridian/routing"
 )
 
-// hangingServices has a profile for each host. Requests for hosts that begin with "hung" get no response.
+// hangingServices has a profile for each host. Requests for hosts that begin with "hung" get no response,
+// unless they have the header Quick.
 type hangingServices struct {
 	*relayPair
 	t       *testing.T
@@ -22,7 +26,7 @@ func newHangingServices(t *testing.T, change func(off, on *Options)) *hangingSer
 	t.Helper()
 	s := &hangingServices{t: t, hanging: make(chan struct{}, 1)}
 	local := roundTrip(func(r *http.Request) (*http.Response, error) {
-		if strings.HasPrefix(r.Host, "hung") {
+		if strings.HasPrefix(r.Host, "hung") && r.Header["Quick"] == nil {
 			s.hanging <- struct{}{}
 			<-t.Context().Done()
 		}
@@ -99,6 +103,46 @@ func TestHungServicesLeaveRoom(t *testing.T) {
 			got := append(s.off.shares.Refusals(), s.on.shares.Refusals()...)
 			if len(got) != 3 || got[0].Name != "hung1" || got[0].Resource != c.want {
 				t.Errorf("got %+v, want three services that are short of %s", got, c.want)
+			}
+		})
+	}
+}
+
+// TestFullServiceOverflows fills the share of one service, with and without another gateway to relay to.
+func TestFullServiceOverflows(t *testing.T) {
+	for name, peers := range map[string][]Peer{"relayed": {{"on-1", "b"}}, "nowhere to go": nil} {
+		t.Run(name, func(t *testing.T) {
+			full, other := &fixedGate{}, &fixedGate{}
+			s := newHangingServices(t, func(off, _ *Options) {
+				off.Limits.Connections = 100
+				off.GateOf = func(host string) Gate { return map[bool]Gate{true: full, false: other}[host == "hung"] }
+				off.Alternatives = func(_ *http.Request, _ Arrival, why disposition.Reason, _ record.CanServe) []Peer {
+					if !why.Overflows() {
+						t.Errorf("got the reason %q, want one that steering controls", why.Code())
+					}
+					return peers
+				}
+			})
+			s.route.set(Route{})
+			s.send(h1(t), "healthy")
+			for len(s.off.shares.Refusals()) == 0 {
+				if got := s.send(h1(t), "hung"); got != "hangs" {
+					t.Fatalf("got %q, want no refusal at the share", got)
+				}
+			}
+			if s.fill(h1, "hung", "Upgrade") == 0 || s.send(h1(t), "hung", "Quick") != "" {
+				t.Error("tunnels must overflow too, and leave room for other requests")
+			}
+			if got := s.send(h1(t), "healthy"); got != "" {
+				t.Errorf("healthy service: got %q, want a success", got)
+			}
+			if got := s.on.Counts().InFlight; (got > 0) != (peers != nil) || got > 10 {
+				t.Errorf("the peer has %d requests, want a few exactly if it is an alternative", got)
+			}
+			now := time.Now()
+			failed, others := full.meters.Take(now, 0).Served.Errors, other.meters.Take(now, 0).Served.Errors
+			if want := float64(1 + len(peers)); failed != want || others != 0 {
+				t.Errorf("steering got %v errors and %v for the other service, want %v and 0", failed, others, want)
 			}
 		})
 	}

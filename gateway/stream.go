@@ -147,7 +147,7 @@ func (g *Gateway) acceptStream(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	service := g.shares.Arrive(fairshare.ID{Name: s.Listener, Listener: true}, time.Now())
-	if !accepted.Admit(service) {
+	if !accepted.Admit(service, fairshare.Share) {
 		w.Header().Set("Connection", "close")
 		refuse(ReasonOverShare)
 		return

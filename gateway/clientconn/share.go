@@ -39,18 +39,19 @@ func (c *Conn) Leave(s *fairshare.Service) {
 func (c *Conn) Unshared() bool { return c.requests.total.Load() == 0 && !c.requests.byService.Shared() }
 
 // Admit reports whether a service is within its share of the descriptors, connections and streams.
-func (c *Conn) Admit(s *fairshare.Service) bool {
+// stretch does not apply to the streams.
+func (c *Conn) Admit(s *fairshare.Service, stretch fairshare.Stretch) bool {
 	l := c.listener
 	held := l.held.Of(s).Load()
 	switch {
-	case !s.AdmitDescriptors(held):
+	case !s.AdmitDescriptors(held, stretch):
 		return false
 	case c.requests.total.Load() > 0: // a refusal would not free the connection
 		return c.admitStream(s)
 	}
 	return s.Admit(fairshare.Usage{
 		Resource: fairshare.Connections, Held: held, Used: l.open.Load(), Limit: int64(l.group.opts.Connections),
-	})
+	}.Stretched(stretch))
 }
 
 // admitStream applies the rule to an HTTP/2 connection that services share. Healthy clients also use all

@@ -21,7 +21,7 @@ func TestStreamIsRefusedOnlyAfterTheGrace(t *testing.T) {
 		{hung, true}, {hung, true}, // the connection is not shared yet
 		{healthy, true}, {hung, true}, {hung, false}, {healthy, true},
 	} {
-		if got := c.Admit(step.service); got != step.want {
+		if got := c.Admit(step.service, fairshare.Share); got != step.want {
 			t.Errorf("step %d: got %v, want %v", i, got, step.want)
 		}
 		c.opened = c.opened.Add(-crowdedGrace)

@@ -36,7 +36,7 @@ const (
 	// The next five become known while the request is being served.
 
 	Avoided        // steering moves the request, because it would fare better elsewhere
-	Full           // steering moves the request, because the gateway is at its capacity
+	Full           // the gateway is at its capacity, or the service has reached its share of a limit
 	Failed         // a backend has failed or stalled, and the request may have a second attempt
 	NoBackend      // no usable backend is left
 	DistantBackend // the usable backends should be reached through the gateways of their own regions

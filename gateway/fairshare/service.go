@@ -38,6 +38,23 @@ type Usage struct {
 	Used, Limit int64
 }
 
+// Stretch is a factor by which the free part of a resource is overstated, which lets a service exceed its share.
+type Stretch float64
+
+// A service that has reached its share can still have some requests, so that they can be relayed.
+// Tunnels stop first, because they would not give that room back.
+const (
+	Share           Stretch = 1
+	TunnelOverflow  Stretch = 1.25
+	RequestOverflow Stretch = 1.5
+)
+
+// Stretched returns u with its free part multiplied by s.
+func (u Usage) Stretched(s Stretch) Usage {
+	u.Used = u.Limit - int64(Stretch(u.Limit-u.Used)*s)
+	return u
+}
+
 // reserve returns how much must be free for every service to get more. It is small, because the largest
 // holder may be healthy.
 func (u Usage) reserve() int64 {
@@ -74,7 +91,8 @@ func (s *Service) AddDescriptors(n int64) {
 }
 
 // AdmitDescriptors is Admit for descriptors. clients is the number of HTTP connections that the service holds.
-func (s *Service) AdmitDescriptors(clients int64) bool {
+func (s *Service) AdmitDescriptors(clients int64, stretch Stretch) bool {
 	l := s.ledger
-	return s.Admit(Usage{Descriptors, s.descriptors.Load() + clients, l.descriptors.Load() + l.clients.Load(), l.limit})
+	u := Usage{Descriptors, s.descriptors.Load() + clients, l.descriptors.Load() + l.clients.Load(), l.limit}
+	return s.Admit(u.Stretched(stretch))
 }

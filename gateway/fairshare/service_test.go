@@ -46,7 +46,7 @@ func TestNormalPathDoesNotAllocate(t *testing.T) {
 	if n := testing.AllocsPerRun(10, func() {
 		for _, name := range []string{"a", "b"} {
 			s := l.Arrive(ID{Name: name}, time.Now())
-			s.AdmitDescriptors(c.Of(s).Add(1))
+			s.AdmitDescriptors(c.Of(s).Add(1), Share)
 		}
 	}); n != 0 {
 		t.Errorf("got %v allocations, want 0", n)

@@ -70,7 +70,7 @@ func (t *flowTable) add(f *flow) bool {
 	if t.shares != nil {
 		f.service = t.shares.Arrive(fairshare.ID{Name: t.name, Listener: true}, f.opened)
 	}
-	overShare := f.service != nil && !f.service.AdmitDescriptors(0)
+	overShare := f.service != nil && !f.service.AdmitDescriptors(0, fairshare.Share)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.closed || overShare || len(t.open) >= t.limit {

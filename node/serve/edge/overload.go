@@ -18,7 +18,7 @@ func (ed *Edge) overloadProblems() (out []api.Problem) {
 			kind = "listener"
 		}
 		out = append(out, api.NewProblem(catalogue.ServiceOverloaded, kind+"/"+name,
-			"%s %s holds %d%% of the %s, so this gateway refuses it more to keep room for other services and probes. "+
+			"%s %s holds %d%% of the %s, so this gateway is full for it, and may relay or refuse its requests. "+
 				"Check whether its backends hang; otherwise raise the limit or add gateways",
 			kind, name, 100*r.Held/r.Limit, r.Resource))
 	}
