@@ -71,6 +71,14 @@ func TestHTTPSRecordNamesTheNegotiatedProtocol(t *testing.T) {
 	}
 }
 
+func TestNoHTTPSRecordWithoutCertificate(t *testing.T) {
+	inTwoRegions(t, world.World{Seed: 2, NoCertificates: true}, nil, func(c *worldCluster) {
+		if got := c.advertisedProtocols(0); got != nil {
+			c.t.Errorf("got alpn=%v, want no record, because the certificate is for another name", got)
+		}
+	})
+}
+
 func TestStoppingGatewayWaitsForLateClients(t *testing.T) {
 	longtest.MarkUnlessRace(t)
 	const usual = worldGatewayTTL + 5*time.Second
