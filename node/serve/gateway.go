@@ -61,6 +61,7 @@ func newGateway(b *base.Stage, st *state.Stage, d *declare.Stage, o *observe.Sta
 	sockets := edge.New(edge.Options{
 		Node: c.Name, Location: c.Location, Config: c.Gateway, Live: live, APIs: apis, Router: router, Address: address,
 		Peers: b.Members, Group: b.Group, Startup: b.Startup, Logger: b.Log, Registerer: b.Registry,
+		AvailableMemory: load.AvailableMemory(),
 		CatchUp: func(ctx context.Context) {
 			counts.CatchUp(ctx)
 			apis.ReplayPurges()

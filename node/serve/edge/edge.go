@@ -42,6 +42,8 @@ type Options struct {
 	Peers   *members.Members
 	CatchUp func(context.Context) // fetches the quota counters of other gateways
 
+	AvailableMemory uint64 // how many bytes the process may use, or 0 if that is unknown
+
 	Group      *lifecycle.Group
 	Startup    *startup.Starter
 	Logger     *slog.Logger
