@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"meridian/configs/yamldoc"
+	"meridian/healthprobe"
 )
 
 // builtInProfile returns the defaults of a profile. proxied is set if its clients reach Meridian's gateways.
@@ -49,6 +50,9 @@ func timing(interval, timeout, tolerated int, fast time.Duration) ProbeTimingDoc
 func azureTiming() ProbeTimingDocument { return timing(30, 10, 3, 0) }
 
 // RootStatuses returns the statuses that a check without a path accepts from /.
-func RootStatuses() []StatusRangeDocument {
-	return []StatusRangeDocument{{200, 399}, {401, 401}, {403, 404}}
+func RootStatuses() (out []StatusRangeDocument) {
+	for _, r := range healthprobe.RootStatuses() {
+		out = append(out, StatusRangeDocument(r))
+	}
+	return out
 }

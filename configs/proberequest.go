@@ -152,14 +152,15 @@ func (c *checkCompiler) checkOf(m *MonitorDocument, endpoint []HeaderDocument) h
 	if m.Failback == "manual" {
 		out.Failback = healthprobe.FailbackManual
 	}
-	if m.Initial == "wait" {
+	switch m.Initial {
+	case "wait":
 		out.Initial = healthprobe.InitialWait
+	case "serve":
+		out.Initial = healthprobe.InitialServe
 	}
 	m.setRequest(&out, endpoint)
 	if out.Protocol.IsHTTP() && m.Path == "" && len(out.Ranges) == 0 {
-		for _, r := range RootStatuses() {
-			out.Ranges = append(out.Ranges, healthprobe.StatusRange(r))
-		}
+		out.Ranges = healthprobe.RootStatuses()
 	}
 	out.Values = c.secrets.probeValues(m.Send, out.Headers)
 	return out

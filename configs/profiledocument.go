@@ -188,7 +188,8 @@ type MonitorDocument struct {
 	// location that was replaced, and manual on any endpoint takes precedence. Default: auto; for such a location, manual.
 	Failback string `json:"failback,omitempty" rule:"enum=auto|manual"`
 	// How to treat an endpoint whose health status is not yet known. With serve, it is
-	// included in answers, as in Azure. With wait, it is left out. Default: serve.
+	// included in answers, as in Azure. With wait, it is left out. Default: serve, except that an
+	// endpoint that is added beside a healthy one must pass a probe first.
 	Initial string `json:"initial,omitempty" rule:"enum=serve|wait"`
 	// Settings of probes that use TLS.
 	TLS ProbeTLSDocument `json:"tls,omitzero"`

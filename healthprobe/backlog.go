@@ -5,6 +5,7 @@ import (
 	"context"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -18,11 +19,15 @@ const (
 	// This node is overloaded if a timer was recently later than lateTimer, and more than manyProbes are running.
 	lateTimer  = 250 * time.Millisecond
 	manyProbes = 128
+
+	// This node is starved from this strain on. The maximum limits how long that outlasts the cause.
+	starvedStrain, maxStrain = 6, 16
 )
 
 // congestion limits the probes while a server or this node is overloaded.
 type congestion struct {
-	slots chan struct{} // semaphore for in-flight probes
+	slots  chan struct{} // semaphore for in-flight probes
+	strain atomic.Int64  // rises with each second in which this process is slow, and falls with the others
 
 	mu       *sync.Mutex                 // Monitor.mu, which guards all below
 	backlogs map[netip.AddrPort]*backlog // by server
@@ -38,6 +43,21 @@ func (c *congestion) enter(ctx context.Context) bool {
 		return false
 	}
 }
+
+// tick updates the strain once a second, given the delay of that timer. The lock is held.
+func (c *congestion) tick(now time.Time, delay time.Duration, distrusted bool) {
+	step := int64(-1)
+	if delay > lateTimer || now.Sub(c.late) < beatEvery {
+		step = 2
+	} else if distrusted {
+		step = 1
+	}
+	c.strain.Store(min(max(c.strain.Load()+step, 0), maxStrain))
+}
+
+// starved reports whether this process has been slow for several seconds. It then sends only the scheduled
+// probes, because every target looks suspect to it, and more probes would slow it down further.
+func (c *congestion) starved() bool { return c.strain.Load() >= starvedStrain }
 
 // backlog holds the confirmations that are running for the targets of one server.
 //

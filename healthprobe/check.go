@@ -75,7 +75,7 @@ func (c Check) Validate() error {
 		between("toleratedNumberOfFailures", c.Tolerated, 0, MaxTolerated),
 		between("rise", c.Rise, 0, MaxRise),
 		oneOf("failback", c.Failback, FailbackManual, "auto or manual"),
-		oneOf("initial", c.Initial, InitialWait, "serve or wait"),
+		oneOf("initial", c.Initial, InitialServe, "serve or wait"),
 		c.HoldDown.validate(),
 	}
 	if c.Port == 0 && c.Protocol.Takes(SettingPort) {
@@ -191,8 +191,9 @@ type Initial uint8
 
 // The initial states.
 const (
-	InitialServe Initial = iota // Unchecked, which serves (Azure)
+	InitialAuto  Initial = iota // Unchecked, but behind its peers if it was added while one of them worked
 	InitialWait                 // Down until the first success
+	InitialServe                // Unchecked, which serves (Azure)
 )
 
 // DetectionRange returns the best-case and the worst-case time to detect a failure. At best, it starts just

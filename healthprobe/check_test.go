@@ -34,7 +34,7 @@ func TestChecksAreChecked(t *testing.T) {
 		{"negative", func(c *Check) { c.Tolerated = -1 }, "toleratedNumberOfFailures -1"},
 		{"rise", func(c *Check) { c.Rise = 11 }, "rise 11: must be between 0 and 10"},
 		{"failback", func(c *Check) { c.Failback = 2 }, "failback 2: must be auto or manual"},
-		{"initial", func(c *Check) { c.Initial = 2 }, "initial 2: must be serve or wait"},
+		{"initial", func(c *Check) { c.Initial = 3 }, "initial 3: must be serve or wait"},
 		{"verify", func(c *Check) { c.Verify = 3 }, "verify 3: must be full, chain or none"},
 		{"hold-down", func(c *Check) { c.HoldDown.Start = 2 * time.Hour }, "hold-down start 2h0m0s: must be between 1s and 1h"},
 		{"hold-down most", func(c *Check) { c.HoldDown.Start, c.HoldDown.Most = time.Minute, time.Second }, "hold-down maximum 1s: must be between the start value (1m0s)"},

@@ -11,7 +11,7 @@ func (m *Monitor) probesFast(w *watch) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return w.target.Check.FastInterval > 0 && !w.tracker.votesDown() && !m.self.isolated && !w.doubted &&
-		(!w.hidden || m.vantage.infers(w) && !m.vantage.around.Serving)
+		!m.congestion.starved() && (!w.hidden || m.vantage.infers(w) && !m.vantage.around.Serving)
 }
 
 // confirm probes w. If that probe fails or is unusually slow, it starts another one every

@@ -77,7 +77,7 @@ type Decision struct {
 	Target   TargetID
 	Health   routing.Health
 	Failing  bool      // Unchecked, and every probe has failed, by a quorum or with nobody else to ask
-	Moved    bool      // its address has changed, and had no status yet; it is Failing until it gets one
+	Moved    bool      // its address is new, and had no status yet; it is Failing until it gets one
 	Since    time.Time // when the target came up, on this node's clock; zero if unknown
 	Electors int       // n: the locations that decide
 	Needed   int       // electors that have to agree

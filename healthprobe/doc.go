@@ -39,6 +39,9 @@
 // that nobody can probe follows those around it (unchecked.go). Quorum.IfLost shows what the
 // loss of a location would lead to.
 //
+// A target is compared with its peers if it is new (added.go), or if its responses get worse in a way that
+// the check tolerates (features.go).
+//
 // Targets with identical probes share them (share.go). One probe of a gateway also gives
 // the health of every service behind it (services.go). A node can leave a target to the probes
 // of others (standby.go). In a large cluster, only a few probe a healthy target (assignment.go).

@@ -183,6 +183,9 @@ func (x *exchange) result() Result {
 		r.Status, r.Leaving, r.unhealthy = x.response.StatusCode, x.says("leaving"), x.unhealthyServices()
 		r.Load = x.loadHeader()
 	}
+	if x.tls != nil && len(x.tls.PeerCertificates) > 0 {
+		r.certificate = x.tls.PeerCertificates[0]
+	}
 	x.addAdditional(&r)
 	r.onlyICMP = r.Answered && !x.reachedPort() && !slices.ContainsFunc(x.additional, (*exchange).reachedPort)
 	return r

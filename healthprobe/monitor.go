@@ -62,7 +62,7 @@ func New(o Options) (*Monitor, error) {
 		opt: o, metrics: newMetrics(),
 		references: references{prober: o.ReferenceProber, required: o.RequireReference},
 		workers:    workerPool{jobs: make(chan func()), quit: make(chan struct{})},
-		watches:    watchSet{byID: map[TargetID]*watch{}},
+		watches:    watchSet{byID: map[TargetID]*watch{}, passed: map[serverKey]time.Time{}},
 		notifier:   notifier{log: o.Logger, changed: make(chan struct{}, 1)},
 	}
 	m.congestion = congestion{
@@ -123,7 +123,7 @@ func (m *Monitor) Shutdown(ctx context.Context) error {
 }
 
 // Release lets a target that is down come back (Tracker.Release). Releasing a gateway also
-// releases the services that went down with it.
+// releases the services that went down with it. The features that they have lost are no longer required.
 func (m *Monitor) Release(id TargetID) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -135,6 +135,7 @@ func (m *Monitor) Release(id TargetID) error {
 		if o != w && !o.target.isServiceOf(w.target) {
 			continue
 		}
+		o.features = [featureCount]feature{}
 		if change, ok := o.tracker.Release(time.Now()); ok {
 			m.announce(o, change)
 		}
@@ -236,11 +237,14 @@ func (m *Monitor) SetTargets(targets []Target) error {
 	if m.closed {
 		return fmt.Errorf("setting probe targets: %w", ErrClosed)
 	}
+	added := m.watches.added(targets, time.Now())
 	m.prune(wanted)
-	m.watches.listed = make([]*watch, len(targets))
+	m.watches.listed, m.watches.byPeers = make([]*watch, len(targets)), map[string][]*watch{}
 	for i, t := range targets {
-		m.adopt(t)
-		m.watches.listed[i] = m.watches.byID[t.ID]
+		m.adopt(t, added[t.ID])
+		if m.watches.listed[i] = m.watches.byID[t.ID]; t.Peers != "" {
+			m.watches.byPeers[t.Peers] = append(m.watches.byPeers[t.Peers], m.watches.listed[i])
+		}
 	}
 	m.watches.sorted = slices.Clone(m.watches.listed)
 	slices.SortFunc(m.watches.sorted, func(a, b *watch) int { return cmp.Compare(a.target.ID, b.target.ID) })
@@ -293,7 +297,7 @@ func index(targets []Target) (map[TargetID]bool, error) {
 }
 
 // adopt starts watching t if it is not watched yet. The caller must hold the lock.
-func (m *Monitor) adopt(t Target) {
+func (m *Monitor) adopt(t Target, added bool) {
 	old, known := m.watches.byID[t.ID]
 	if known && old.target.same(&t) {
 		return
@@ -303,13 +307,16 @@ func (m *Monitor) adopt(t Target) {
 	}
 	now := time.Now()
 	w := &watch{
-		target: t, cancel: func() {},
+		target: t, cancel: func() {}, added: added,
 		tracker: NewTracker(t.ID, t.Check, now),
 		last:    Result{Reason: ReasonUnchecked},
 	}
 	if known && old.target.Place() == t.Place() {
 		w.tracker, w.last, w.observed, w.known = old.tracker, old.last, old.observed, old.known
 		w.reached, w.outage = old.reached, old.outage
+		if old.target.Check.Summary() == t.Check.Summary() {
+			w.features = old.features
+		}
 		w.tracker.Rebase(t.Check)
 		w.inheritAddresses(old)
 	} else if warm, ok := m.warm[t.ID]; ok && warm.Place == t.Place() {
@@ -335,10 +342,14 @@ const (
 
 // beats calls beat regularly, so that a freeze is noticed.
 func (m *Monitor) beats() {
+	previous := time.Now()
 	for range backoff.Ticks(m.workers.quit, beatEvery) {
 		m.mu.Lock()
-		m.beat(time.Now())
+		now := time.Now()
+		m.congestion.tick(now, now.Sub(previous)-beatEvery, m.slow)
+		m.beat(now)
 		m.mu.Unlock()
+		previous = now
 	}
 }
 

@@ -46,6 +46,12 @@ type Options struct {
 	// LastConnections is like LastQueries, for connections to this node's gateway.
 	LastConnections func() arrivals.Times
 
+	// ServedSince reports whether a target has served a client's request that began after some time. A 404
+	// for / then does not mean that it has lost all pages. It runs with the Monitor's lock held, and may be nil.
+	ServedSince func(TargetID, time.Time) bool
+	// StartUnchecked makes Import restore only what the targets' responses used to show, not their health.
+	StartUnchecked bool
+
 	Concurrency int // concurrent probes, 1 to 8192; default 512
 
 	// Notify is called after changes of verdicts, of the anchor and of abstention,

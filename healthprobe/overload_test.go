@@ -440,3 +440,43 @@ func TestFewSuspectsOnALargeServer(t *testing.T) {
 		}
 	})
 }
+
+func TestStarvedNodeSendsOnlyScheduledProbes(t *testing.T) {
+	run(t, Options{}, overlappingCheck(10*time.Second, 5*time.Second), 1, func(b *bubble) {
+		suspect := func(seconds int) (probes int) {
+			before := len(b.startsOf("t0"))
+			for range seconds {
+				b.Suspect("t0")
+				pass(time.Second)
+			}
+			return len(b.startsOf("t0")) - before
+		}
+		b.Distrust(true)
+		if got := suspect(3); got < 3 {
+			t.Errorf("briefly slow: got %d probes, want one for each suspicion", got)
+		}
+		pass(time.Minute)
+		b.set(ReasonTimeoutHeaders, "t0")
+		if got := suspect(20); got != 2 {
+			t.Errorf("starved: got %d probes, want the 2 scheduled ones", got)
+		}
+		b.set(ReasonOK, "t0")
+		b.Distrust(false)
+		if pass(time.Minute); suspect(10) < 10 {
+			t.Error("recovered: got too few probes, want one for each suspicion")
+		}
+	})
+}
+
+func TestLateTimersStarve(t *testing.T) {
+	var c congestion
+	for i := range 3 {
+		if c.starved() {
+			t.Errorf("got starved after %d late ticks, want 3", i)
+		}
+		c.tick(time.Now(), time.Second, false)
+	}
+	if !c.starved() {
+		t.Error("got not starved after 3 late ticks")
+	}
+}

@@ -2,6 +2,7 @@ package healthprobe
 
 import (
 	"context"
+	"crypto/x509"
 	"net/netip"
 	"time"
 )
@@ -57,6 +58,8 @@ type Result struct {
 
 	unhealthy string // the value of headerUnhealthy
 	reused    bool   // another target has started the probe
+
+	certificate *x509.Certificate // the server's; nil without TLS
 
 	onlyICMP bool // no other protocol got a response, so a NAT router may have replied instead of the target
 }

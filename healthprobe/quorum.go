@@ -40,6 +40,9 @@ type Subject struct {
 	Group string
 	// Relays is true for Meridian's own gateways, which are of some use as long as they respond.
 	Relays bool
+	Peers  string // see Target
+	// BesideGateways is true if its profile can also send clients to the gateways of a location.
+	BesideGateways bool
 
 	Interval time.Duration
 	Initial  Initial // status before any decision has been made
@@ -55,6 +58,7 @@ type Subject struct {
 func (s Subject) Equal(o Subject) bool {
 	return s.Target == o.Target && s.Own == o.Own && s.Service == o.Service && s.Near == o.Near && s.Group == o.Group &&
 		s.Relays == o.Relays && s.Interval == o.Interval && s.Initial == o.Initial &&
+		s.Peers == o.Peers && s.BesideGateways == o.BesideGateways &&
 		s.Drilled == o.Drilled && s.Place == o.Place && slices.Equal(s.Addresses, o.Addresses)
 }
 
@@ -92,6 +96,7 @@ type targetHistory struct {
 	confirmed   bool // several locations vote down, and most locations are present
 
 	relays          bool // see Subject
+	added           bool // see Quorum.added
 	wasUp           bool
 	notChecked      bool
 	unanchored      bool // the votes do not decide, because no reference responds
@@ -189,7 +194,7 @@ func (q *Quorum) Stamp(r *Row) {
 // its gateways among the subjects were down before this call. A subject without
 // a verdict starts with the one that most rows contain.
 func (q *Quorum) Decide(now time.Time, locations []routing.LocationName, subjects []Subject) []Decision {
-	absent := q.absent(now, locations, subjects)
+	absent, added := q.absent(now, locations, subjects), q.added(subjects)
 	panels := map[routing.LocationName]panel{} // by Subject.Drilled
 	decisions := make([]Decision, 0, len(subjects))
 	held := make(map[TargetID]routing.Health, len(subjects))
@@ -211,7 +216,7 @@ func (q *Quorum) Decide(now time.Time, locations []routing.LocationName, subject
 		votes, adopted = votesOn(votes[:0], now, p.observers, s, &t)
 		p.expireSuperseded(now, votes)
 		if !known {
-			before = s.begin(adopted)
+			before, t.added = s.begin(adopted), added[s.Target]
 		}
 		e, blind := p.withoutBlind(votes)
 		decision := resolve(before, e, votes)
@@ -220,7 +225,7 @@ func (q *Quorum) Decide(now time.Time, locations []routing.LocationName, subject
 		}
 		t.update(now, before, &decision, &p)
 		t.steady, t.notChecked = e.steadySince(votes), decision.NotChecked != ""
-		t.place, decision.Moved = s.Place, !t.moved.IsZero() && before == routing.Unchecked && !t.notChecked
+		t.place, decision.Moved = s.Place, t.isNewServer() && before == routing.Unchecked
 		t.noteVotes(&s, e, &decision, votes)
 		held[s.Target], history[s.Target] = decision.Health, t
 		return decision
@@ -257,6 +262,9 @@ func (t *targetHistory) update(now time.Time, before routing.Health, d *Decision
 		t.provisional = false
 	}
 }
+
+// isNewServer reports whether the target was added or has changed its address, and can be probed.
+func (t *targetHistory) isNewServer() bool { return (t.added || !t.moved.IsZero()) && !t.notChecked }
 
 // afterMove returns the history of a new address. Other nodes may have got the plan a moment earlier, but
 // their votes cannot be told from those about an old address whose status has only just changed.

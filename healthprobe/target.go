@@ -45,6 +45,11 @@ type Target struct {
 	Location routing.LocationName
 	Node     string
 
+	// Peers is equal for targets that can replace each other, and empty if there are none.
+	Peers string
+	// Names are the host names for which clients verify the target's certificate.
+	Names []string
+
 	// Service makes the probe of a gateway fail if the gateway lists this key among its
 	// unhealthy services.
 	Service string

@@ -26,6 +26,7 @@ type Verdict struct {
 	Standby   bool // other nodes probe the target instead
 	Stale     bool // it is on standby, or has not been probed since
 	Suspected bool // its latest probe has failed or is slow
+	Added     bool // it was added beside a working peer, and has not passed a probe yet
 
 	HeldUntil time.Time        // end of the hold-down; zero unless Waiting is hold_down
 	Addresses []AddressVerdict // with Target.EachAddress, in ascending order
@@ -67,6 +68,7 @@ func (w *watch) verdict(buffer []AddressVerdict) Verdict {
 		HeldUntil: t.heldUntil(), Addresses: w.appendAddressVerdicts(buffer),
 		Standby: standby, Stale: standby || w.last.At.Before(w.resumed),
 		Suspected: w.confirming || w.last.Reason.Failure(),
+		Added:     w.added && w.trouble.Unavailable == "" && w.trouble.Reason != ReasonNoCertificate,
 	}
 }
 

@@ -42,13 +42,15 @@ type warmTarget struct {
 	Freed    bool          `json:"freed,omitempty"`
 	Expected bool          `json:"expected,omitempty"` // the last outage is not a flap
 	Gone     time.Duration `json:"-"`                  // age of the file, added by Import
+
+	Features [featureCount]feature `json:"features,omitzero"`
 }
 
 // Export returns the verdicts in a form that Import reads. It holds no header
 // values and no other secrets.
 func (m *Monitor) Export() []byte {
-	now := time.Now()
 	m.mu.Lock()
+	now := time.Now()
 	file := warmFile{Version: warmVersion, Targets: make([]warmTarget, 0, len(m.watches.byID))}
 	for _, w := range m.watches.byID {
 		if w.tracker.proven {
@@ -68,7 +70,7 @@ func (w *watch) export(now time.Time) warmTarget {
 	return warmTarget{
 		ID: t.id, Place: w.target.Place(), Health: t.health.String(), Reason: t.reason, Answered: t.answered,
 		Stood: now.Sub(t.since), Age: ago(now, w.known), Down: ago(now, t.down), BackFor: ago(now, t.wentUp),
-		Level: t.level, Freed: t.freed, Expected: t.expected,
+		Level: t.level, Freed: t.freed, Expected: t.expected, Features: w.features,
 	}
 }
 
@@ -125,6 +127,7 @@ func decodeWarm(data []byte, age time.Duration) (found map[TargetID]warmTarget, 
 		if err := t.validate(); err != nil {
 			return nil, hairpins, err
 		}
+		t.Stood, t.Age = max(t.Stood, 0), max(t.Age, 0) // a clock may have been set back
 		if t.Age+age <= WarmLimit && age <= WarmLimit {
 			t.Gone = age
 			found[t.ID] = t
@@ -141,8 +144,8 @@ func (t warmTarget) validate() error {
 		return fmt.Errorf("%w: target %.40q: health %.20q must be up or down", ErrBadExport, t.ID, t.Health)
 	}
 	for _, d := range []time.Duration{t.Stood, t.Age, t.Down, t.BackFor} {
-		if d < 0 || d > maxStood {
-			return fmt.Errorf("%w: target %.40q: duration %v must be between 0 and %v", ErrBadExport, t.ID, d, maxStood)
+		if d > maxStood {
+			return fmt.Errorf("%w: target %.40q: duration %v must be at most %v", ErrBadExport, t.ID, d, maxStood)
 		}
 	}
 	if len(t.ID) > maxTargetID || len(t.Reason) > maxReason || t.Level < 0 || t.Level > maxLevel {
@@ -161,6 +164,9 @@ func (t warmTarget) health() routing.Health {
 
 // restore adopts an exported verdict.
 func (m *Monitor) restore(w *watch, warm warmTarget, now time.Time) {
+	if w.features = warm.Features; m.opt.StartUnchecked {
+		return
+	}
 	// The files of 0.4.0 do not record hairpin. Only a node's own gateway can be up without having responded.
 	own := w.target.Location == m.opt.Location && w.target.Node != m.opt.Node
 	w.reached = w.reached || own && warm.health() == routing.Up

@@ -107,14 +107,13 @@ func TestExportHoldsNoSecrets(t *testing.T) {
 func TestBadExports(t *testing.T) {
 	m := restart(t, []byte(`{"version":1,"targets":[{"id":"t0","place":"www.example.com invalid IP","health":"down","reason":"refused"}]}`), 0, tcpCheck(time.Second, time.Second, 0), 1)
 	for name, data := range map[string]string{
-		"empty":        "",
-		"truncated":    `{"version":1,"targets":[{"id":"t0"`,
-		"other":        `{"version":2}`,
-		"bad health":   `{"version":1,"targets":[{"id":"t0","health":"sideways"}]}`,
-		"unchecked":    `{"version":1,"targets":[{"id":"t0","health":"unchecked"}]}`,
-		"negative age": `{"version":1,"targets":[{"id":"t0","health":"up","age":-1}]}`,
-		"huge age":     `{"version":1,"targets":[{"id":"t0","health":"up","stood":9223372036854775807}]}`,
-		"level":        `{"version":1,"targets":[{"id":"t0","health":"up","level":99}]}`,
+		"empty":      "",
+		"truncated":  `{"version":1,"targets":[{"id":"t0"`,
+		"other":      `{"version":2}`,
+		"bad health": `{"version":1,"targets":[{"id":"t0","health":"sideways"}]}`,
+		"unchecked":  `{"version":1,"targets":[{"id":"t0","health":"unchecked"}]}`,
+		"huge age":   `{"version":1,"targets":[{"id":"t0","health":"up","stood":9223372036854775807}]}`,
+		"level":      `{"version":1,"targets":[{"id":"t0","health":"up","level":99}]}`,
 	} {
 		if err := m.Import([]byte(data), 0); !errors.Is(err, ErrBadExport) {
 			t.Errorf("%s: got %v want %v", name, err, ErrBadExport)
@@ -227,5 +226,12 @@ func TestBatchedSchedules(t *testing.T) {
 	}
 	if len(slots) != 10 {
 		t.Errorf("got %d different times in 5 s, want 10: one for each second and node", len(slots))
+	}
+}
+
+func TestImportAcceptsNegativeDurations(t *testing.T) {
+	const data = `{"version":1,"targets":[{"id":"t0","place":"www.example.com invalid IP","health":"down","stood":-5,"age":-1}]}`
+	if v := restart(t, []byte(data), 0, tcpCheck(time.Second, time.Second, 0), 1).Verdicts()[0]; v.Health != routing.Down {
+		t.Errorf("got %+v, want down", v)
 	}
 }

@@ -29,6 +29,8 @@ type watch struct {
 	prompted time.Time // when Suspect or Recheck last started a probe
 	reached  bool      // a probe has succeeded since the start
 	outage   outageEvidence
+	features [featureCount]feature
+	added    bool // it has to pass a probe before it gets clients
 
 	hidden       bool // it may be in this location, and cannot be probed from here
 	contradicted bool // other locations reach it, although this node never has
@@ -67,6 +69,9 @@ type watchSet struct {
 	sorted []*watch // by ID
 	listed []*watch // in the order of SetTargets
 	census census
+
+	byPeers map[string][]*watch     // by Target.Peers
+	passed  map[serverKey]time.Time // when each server was last known to work
 }
 
 // recount updates the census after w changed. The lock is held.

@@ -30,6 +30,8 @@ func (m *Monitor) launch(w *watch) {
 	w.plan = newSchedule(m.opt.Node, cmp.Or(t.Shared, t.ID), t.Check.Interval, t.Check.Gateway, now)
 	if !m.firstProbes.admit(w.server(), cmp.Or(t.Shared, t.ID), now) {
 		w.plan.early = time.Time{}
+	} else if w.added {
+		w.again.Store(true)
 	}
 	w.slot = w.plan.next(now)
 	ctx, cancel := context.WithCancel(context.Background())
@@ -91,7 +93,8 @@ func (w *watch) wakeUp() {
 func (m *Monitor) work(ctx context.Context, w *watch) {
 	w.working.Lock()
 	defer w.working.Unlock()
-	if prompted := w.again.Swap(false); ctx.Err() == nil && (prompted || !time.Now().Before(w.slot)) {
+	prompted := w.again.Swap(false) && !m.congestion.starved()
+	if ctx.Err() == nil && (prompted || !time.Now().Before(w.slot)) {
 		m.probeOnce(ctx, w, prompted)
 	}
 	if ctx.Err() != nil {
@@ -146,7 +149,7 @@ func (m *Monitor) attempt(ctx context.Context, w *watch) attempt {
 	if a.Result, a.inferred = m.vantage.knownFailure(w); a.inferred {
 		return a
 	}
-	a.Result = m.endDisputedOutage(w, m.probe(ctx, w.target))
+	a.Result = m.requireFeatures(w, m.endDisputedOutage(w, m.probe(ctx, w.target)))
 	if a.Reason == ReasonNoRoute && m.vantage.routeWithdrawn(w) {
 		a.Reason = ReasonUnreachable
 	}
@@ -223,6 +226,10 @@ func (m *Monitor) receive(w *watch, r Result, epoch uint64) (since time.Time, do
 		return time.Time{}, false, true
 	}
 	w.last, w.trouble = r, Result{}
+	if w.added && r.OK() {
+		w.added = false
+		m.notifier.wake()
+	}
 	m.congestion.noteSuccess(w)
 	m.watches.recount(w)
 	if !m.references.configured() || !r.unanswered() {

@@ -66,7 +66,7 @@ func (x *callState) attempt(e *endpoint, m *member, p breaker.Permit, now time.T
 		o, final = x.responseOutcome(e, p, res, end)
 		result.Status = res.StatusCode
 		e.origin.responded.note(x.grpc)
-		raise(&e.probes.traffic.responded)
+		e.probes.traffic.noteResponse(res.StatusCode, now)
 		raise(&e.origin.recent.worked)
 	}
 	recorded = true

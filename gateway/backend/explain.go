@@ -201,7 +201,7 @@ func (p *pool) explain(s selector, now time.Time) []MemberExplanation {
 			out[i].Why = whyProbesFail
 		case out[i].Status.Avoided, s.avoided&m.bit != 0:
 			out[i].Why = whyLocationDisabled
-		case firstGroup != nil && slices.Contains(firstGroup.schedule, m):
+		case firstGroup != nil && slices.Contains(firstGroup.schedule, m) && !m.probes.added.Load():
 			out[i].Why = whyNext
 		default:
 			out[i].Why = whyStandby

@@ -151,13 +151,13 @@ func (p *pool) exclusions(alsoAvoided uint64) (sets [4]uint64, n int) {
 	}
 }
 
-// impaired returns the members that are down, and those in avoided locations.
+// impaired returns the members that are down, and those that are new or in avoided locations.
 func (p *pool) impaired() (failing, avoided uint64) {
 	for _, m := range p.members {
 		if m.down() {
 			failing |= m.bit
 		}
-		if m.location.avoided.Load() {
+		if m.location.avoided.Load() || m.probes.added.Load() {
 			avoided |= m.bit
 		}
 	}

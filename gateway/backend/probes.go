@@ -13,6 +13,7 @@ import (
 type Probe struct {
 	Failing   bool
 	Suspected bool          // its latest probe has failed or is slow
+	Added     bool          // it is new and has not passed a probe yet, so pools prefer their other members
 	Pending   bool          // its check has changed and has not run yet, so a backend that was failing is still avoided
 	Unreached bool          // it is in another location and has never passed a probe, so it may be private
 	Private   bool          // it is Unreached, and no packet came back from the latest probe
@@ -30,6 +31,7 @@ type probeState struct {
 	latency atomic.Int64 // moving average of Probe.Took in nanoseconds; 0 if unknown
 	at      time.Time    // time of the latest probe; guarded by Backends.mu
 
+	added     atomic.Bool
 	suspected atomic.Bool
 	unreached atomic.Bool
 	private   atomic.Bool
@@ -71,6 +73,7 @@ func (b *Backends) Probed(results map[string]Probe) {
 		p.probed.Store(ok)
 		p.failing.Store(result.Failing || result.Pending && p.failing.Load())
 		p.passing.Store(!result.At.IsZero())
+		p.added.Store(result.Added)
 		p.suspected.Store(result.Suspected)
 		p.unreached.Store(result.Unreached)
 		p.private.Store(result.Private)

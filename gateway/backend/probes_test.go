@@ -119,3 +119,28 @@ func TestPreferLatency(t *testing.T) {
 		}
 	}
 }
+
+func TestAddedMemberWaitsForAProbe(t *testing.T) {
+	f := newFarm(t, nil, "a", "b")
+	f.config.Pools = []backend.Pool{{Name: "p", Members: []backend.Member{{Backend: "a"}, {Backend: "b", Priority: 1}}}}
+	all := start(t, f.options())
+	s, began := build(t, all, f.config), time.Now().Add(-time.Second)
+	if s.ServedSince("a", began) {
+		t.Error("got a served request before the first")
+	}
+	for _, x := range []struct {
+		probes map[string]backend.Probe
+		want   string
+	}{
+		{map[string]backend.Probe{"a": {Added: true}}, "b200"},
+		{map[string]backend.Probe{"a": {Added: true}, "b": {Failing: true}}, "a200"},
+		{nil, "a200"},
+	} {
+		if all.Probed(x.probes); calls(t, find(t, s, "p"), 1)[0] != x.want {
+			t.Errorf("%+v: got another member, want %s", x.probes, x.want)
+		}
+	}
+	if !s.ServedSince("a", began) || s.ServedSince("a", time.Now().Add(time.Second)) {
+		t.Error("got the wrong time for the latest served request")
+	}
+}

@@ -7,6 +7,7 @@
 //
 // If the data directory is lost, the node fetches the active plan, all replicated records, drill reports, learned
 // latency and the history from other nodes, and quota counters from other gateways. It recreates registry, pins,
-// health, addresses, backend-addresses, usage, sessions and cookie. Without frozen, it uses current probe results.
-// Without identity, it becomes a new node. Its audit log survives only in the copies that other nodes keep.
+// health, addresses, backend-addresses, backend-health, usage, sessions and cookie. Without frozen, it uses current
+// probe results. Without identity, it becomes a new node. Its audit log survives only in the copies that other
+// nodes keep.
 package statefile

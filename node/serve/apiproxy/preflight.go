@@ -122,6 +122,9 @@ func (s *Server) Probe(ctx context.Context, plan *configs.Service, b *backend.Ba
 	if err := s.CheckBackend(ctx, plan, b); err != nil {
 		return healthprobe.Result{Reason: healthprobe.ReasonUnreachable, Detail: err.Error()}
 	}
-	defer failWithoutRoute(&r)
-	return backendNames{names: s.hosts}.probe(ctx, t, probeDialer{guard: s.guard})
+	if r = (backendNames{names: s.hosts}).probe(ctx, t, probeDialer{guard: s.guard}); r.OK() {
+		s.probes.Passed(t)
+	}
+	failWithoutRoute(&r)
+	return r
 }

@@ -3,6 +3,7 @@ package apiproxy
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -12,10 +13,12 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster/intent"
+	"meridian/configs"
 	"meridian/gateway/backend"
 	"meridian/healthprobe"
 	"meridian/internal/catalogue"
 	"meridian/internal/network/fdlimit"
+	"meridian/internal/storage/store"
 	"meridian/node/state/snapshot"
 	"meridian/node/state/upstream"
 	"meridian/routing"
@@ -32,11 +35,48 @@ func (s *Server) openProbes() (err error) {
 			s.FollowProbes()
 			s.scheduleReport()
 		},
+		StartUnchecked: true,
+		ServedSince: func(id healthprobe.TargetID, since time.Time) bool {
+			return s.pipeline.Backends().ServedSince(string(id), since)
+		},
 	})
-	if err == nil {
-		s.opts.Group.OnStop("backend probes", s.probes.Shutdown)
+	if err != nil {
+		return err
 	}
-	return err
+	s.opts.Group.OnStop("backend probes", s.probes.Shutdown)
+	s.opts.State.Restore(backendHealthFile, "a backend that has started to return 404 for / may be used again",
+		func(g store.Generation) error { return s.probes.Import(g.Data, time.Since(g.SavedAt)) })
+	return nil
+}
+
+// backendHealthFile is the state file with what the backends' responses to probes used to show.
+const backendHealthFile = "backend-health"
+
+// saveBackends saves the addresses of the backends, and the results of their probes.
+func (s *Server) saveBackends() error {
+	if s.probeCount.Load() == 0 {
+		return s.hosts.Save()
+	}
+	return errors.Join(s.hosts.Save(), s.opts.State.Disk().Save(backendHealthFile, s.probes.Export()))
+}
+
+// probesOf returns the probes of a plan's backends. Those that share a pool are peers.
+func probesOf(service *configs.Service) []healthprobe.Target {
+	peers, out := map[string]string{}, slices.Clone(service.Probes)
+	for i := range service.Pools {
+		p := &service.Pools[i]
+		name := p.Name
+		for _, m := range p.Members {
+			name = cmp.Or(peers[strings.ToLower(m.Backend)], name)
+		}
+		for _, m := range p.Members {
+			peers[strings.ToLower(m.Backend)] = name
+		}
+	}
+	for i := range out {
+		out[i].Peers = peers[strings.ToLower(string(out[i].ID))]
+	}
+	return out
 }
 
 // setProbes replaces the probes, and reports whether they may have changed. It leaves out invalid ones,
@@ -100,7 +140,7 @@ func (s *Server) FollowProbes() {
 				s.reached.Store(v.Target, true)
 			}
 		}
-		one.Suspected = v.Suspected
+		one.Suspected, one.Added = v.Suspected, v.Added
 		if failed != nil && (*failed)[string(v.Target)] && (v.Stale || v.Suspected) {
 			one.Failing, one.At = true, time.Time{}
 		}

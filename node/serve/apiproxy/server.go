@@ -216,10 +216,10 @@ func (s *Server) Start(sendReport func()) {
 	if err := s.probes.Start(); err != nil {
 		s.opts.Logger.Error("backend prober not started", "error", err)
 	}
-	s.opts.Group.OnStop("final save of backend addresses", func(context.Context) error { return s.hosts.Save() })
+	s.opts.Group.OnStop("final save of backend addresses", func(context.Context) error { return s.saveBackends() })
 	s.opts.Group.Every("saving backend addresses", statefile.SaveInterval, func() {
-		if err := s.hosts.Save(); err != nil {
-			s.opts.Logger.Warn("backend addresses not saved", "error", err)
+		if err := s.saveBackends(); err != nil {
+			s.opts.Logger.Warn("state of backends not saved", "error", err)
 		}
 	})
 	s.opts.Group.Every("pool health", poolCheckInterval, func() {
@@ -283,7 +283,7 @@ func (s *Server) apply() {
 			return
 		}
 		s.remote.Store(new(remoteBackends(g, s.opts.Location)))
-		probesChanged := s.setProbes(g.Service.Probes)
+		probesChanged := s.setProbes(probesOf(g.Service))
 		if probesChanged || backends != s.pipeline.Backends() {
 			s.FollowProbes()
 		}

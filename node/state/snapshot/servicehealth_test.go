@@ -125,3 +125,14 @@ func TestPoolChecksShareTheGatewayProbe(t *testing.T) {
 		t.Errorf("got %q, want only the checks of pools to share the probe of the gateway", shared)
 	}
 }
+
+func TestPeersOfTargets(t *testing.T) {
+	peers := map[healthprobe.TargetID]string{}
+	for _, target := range compiled(t, severalServices+servicePools, nil).Targets() {
+		peers[target.ID] = target.Peers
+	}
+	const us = "@westus2/us/192.0.2.1"
+	if peers[us] == "" || peers[us] == "own" || peers["own/us"+us] != "own" {
+		t.Errorf("got %q, want the gateways and each profile's checks to be peers only among themselves", peers)
+	}
+}

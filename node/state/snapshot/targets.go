@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"maps"
 	"net/netip"
 	"slices"
@@ -93,8 +94,16 @@ func (g *Generation) Targets() []healthprobe.Target {
 	out := make([]healthprobe.Target, 0, len(g.Service.Monitors))
 	deep := len(g.Service.PoolHealth) > 0 ||
 		slices.ContainsFunc(g.Service.Pools, func(p backend.Pool) bool { return p.HealthOfLocation })
+	names := map[string][]string{} // by profile
+	for _, host := range slices.Sorted(maps.Keys(g.Service.Hosts)) {
+		name := string(g.Service.Plan.Profiles[g.Service.Hosts[host]].Name)
+		names[name] = append(names[name], host)
+	}
 	for i := range g.Service.Monitors {
 		t := g.Service.Monitors[i].Target
+		if t.Peers = g.Index.subjects[i].Peers; t.Check.Protocol.UsesTLS() {
+			t.Names = names[t.Peers]
+		}
 		_, t.EachAddress = g.Index.flattenedName(&g.Service.Monitors[i])
 		t.Location, t.Node = g.Index.subjects[i].Near, g.Service.Monitors[i].Gateway
 		if t.Check.Gateway && deep && t.Check.Path == gatewayconfig.StatusPath {
@@ -115,6 +124,7 @@ func subjectsOf(service *configs.Service, near []routing.LocationName) []healthp
 		g := &service.Gateways[i]
 		relays[g.Location] = relays[g.Location] || g.Registered
 	}
+	parents, usesGateways := relationsOf(service)
 	out := make([]healthprobe.Subject, 0, len(service.Monitors))
 	for i := range service.Monitors {
 		m := &service.Monitors[i]
@@ -125,8 +135,30 @@ func subjectsOf(service *configs.Service, near []routing.LocationName) []healthp
 		if s.Service {
 			s.Near, s.Group = near[m.Position], string(m.Profile)
 		}
+		root := cmp.Or(m.Profile, routing.ProfileName(service.Name))
+		for parents[root] != "" {
+			root = parents[root]
+		}
+		s.Peers, s.BesideGateways = string(root)+m.Service, usesGateways[m.Profile] && m.Refines == ""
 		s.Relays = relays[m.Location] && (!s.Service || m.Refines != "")
 		out = append(out, s)
 	}
 	return out
+}
+
+// relationsOf returns a parent of each nested profile, and the profiles that have location endpoints.
+func relationsOf(service *configs.Service) (map[routing.ProfileName]routing.ProfileName, map[routing.ProfileName]bool) {
+	parents, usesGateways := map[routing.ProfileName]routing.ProfileName{}, map[routing.ProfileName]bool{}
+	for i := range service.Plan.Profiles {
+		p := &service.Plan.Profiles[i]
+		for j := range p.Endpoints {
+			t := &p.Endpoints[j].Target
+			if t.Kind == routing.TargetLocation {
+				usesGateways[p.Name] = true
+			} else if t.Kind == routing.TargetProfile && !service.Derived[p.Name] {
+				parents[t.Profile] = p.Name
+			}
+		}
+	}
+	return parents, usesGateways
 }
