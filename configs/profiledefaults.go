@@ -49,7 +49,7 @@ func completeTiming(m MonitorDocument, kind checkKind, t ProbeTimingDocument) *M
 	if kind == targetCheck && m.IntervalInSeconds > 0 { // as in Azure
 		t.TimeoutInSeconds = max(1, min(t.TimeoutInSeconds, m.IntervalInSeconds-1))
 	}
-	t.Rise, t.Failback, t.Initial, t.HoldDown = 1, "auto", "serve", new(yamldoc.Duration(10*time.Minute))
+	t.Rise, t.Failback, t.HoldDown = 1, "auto", new(yamldoc.Duration(10*time.Minute))
 	t.FastInterval = cmp.Or(t.FastInterval, yamldoc.Off)
 	return new(m.withTiming(t))
 }
