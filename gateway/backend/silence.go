@@ -8,8 +8,8 @@ import (
 // responsiveness tracks whether a backend responds to the requests that it is sent. Each
 // flag is written about once for each call of Set.Suspects, so requests do not contend.
 type responsiveness struct {
-	asked, responded atomic.Bool  // since the last call of Set.Suspects
-	served           atomic.Int64 // start of the latest successful request, in Unix milliseconds
+	asked, responded atomic.Bool               // since the last call of Set.Suspects
+	served           atomic.Pointer[time.Time] // start of the latest successful request; nil before the first
 
 	waiting bool // the previous period had requests but no response; used only by Set.Suspects
 }
@@ -22,17 +22,21 @@ func raise(flag *atomic.Bool) {
 
 // noteResponse records the response to a request that began at some time.
 func (r *responsiveness) noteResponse(status int, began time.Time) {
-	const resolution = 100 // milliseconds
+	const resolution = 100 * time.Millisecond
 	raise(&r.responded)
-	if at := began.UnixMilli(); status/100 == 2 && at-r.served.Load() >= resolution {
-		r.served.Store(at)
+	if last := r.served.Load(); status/100 == 2 && (last == nil || began.Sub(*last) >= resolution) {
+		r.served.Store(new(began))
 	}
 }
 
 // ServedSince reports whether a backend has returned a 2xx status for a request that began after some time.
 func (s *Set) ServedSince(name string, since time.Time) bool {
 	t, known := s.Find(name)
-	return known && t.single != nil && t.single.probes.traffic.served.Load() > since.UnixMilli()
+	if !known || t.single == nil {
+		return false
+	}
+	last := t.single.probes.traffic.served.Load()
+	return last != nil && last.After(since)
 }
 
 // Suspects lists the backends that were sent requests before the previous call and have
