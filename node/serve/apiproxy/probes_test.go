@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/configs"
+	"meridian/gateway/backend"
 	"meridian/healthprobe"
 	"meridian/routing"
 )
@@ -15,5 +17,13 @@ func TestBackendFailureBeginsWithItsFirstProbe(t *testing.T) {
 	s.healthChanged(healthprobe.Transition{Target: "b", Old: routing.Up, New: routing.Down, First: first})
 	if got.Kind != "backend_down" || got.Began == nil || !got.Began.Equal(first) {
 		t.Errorf("got %+v, want a backend_down that began at %v", got, first)
+	}
+}
+
+func TestMembersOfAPoolArePeers(t *testing.T) {
+	service := &configs.Service{Probes: []healthprobe.Target{{ID: "A"}, {ID: "b"}, {ID: "alone"}}}
+	service.Pools = []backend.Pool{{Name: "p", Members: []backend.Member{{Backend: "a"}, {Backend: "B"}}}}
+	if got := probesOf(service); got[0].Peers != "p" || got[1].Peers != "p" || got[2].Peers != "" {
+		t.Errorf("got %+v, want only the first two to be peers", got)
 	}
 }
