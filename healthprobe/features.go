@@ -69,8 +69,10 @@ func (m *Monitor) hasLost(w *watch, kind int, r Result) bool {
 		*f = feature{Had: true, Has: true}
 		return false
 	}
-	if f.Has = false; f.missing.IsZero() {
-		f.missing = r.At
+	if f.Has {
+		f.Has, f.missing = false, r.At
+	} else if f.missing.IsZero() { // it was already missing before this node started
+		f.missing = r.At.Add(-w.target.Check.Interval)
 	}
 	missingFor := r.At.Sub(f.missing)
 	if w.tracker.health == routing.Up && min(missingFor, r.At.Sub(w.tracker.since)) > forgetFeature {

@@ -86,7 +86,8 @@ func TestLostFeature(t *testing.T) {
 	for name, worse := range map[string]Result{"404": response(404, "www.test"), "name": response(200, "other.test")} {
 		t.Run(name, func(t *testing.T) {
 			clocktest.Bubble(t, func(t *testing.T) {
-				n, all := &peerNet{result: map[TargetID]Result{"a": good, "b": good, "c": worse}}, lenientPeers("a", "b", "c")
+				n := &peerNet{result: map[TargetID]Result{"a": good, "b": good, "c": worse}}
+				all := lenientPeers("a", "b", "c")
 				m := n.start(t, Options{}, nil, all)
 				wantDown(t, m, "c has always been like that", "")
 				n.set(worse, "a")
@@ -137,6 +138,11 @@ func TestMissingRootPageIsExcused(t *testing.T) {
 		pass(time.Minute)
 		n.set(response(404, "www.test"), "serves", "explicit", "broken")
 		wantDown(t, m, "after the change", "broken")
+		never := func(TargetID, time.Time) bool { return false }
+		m = n.start(t, Options{StartUnchecked: true, ServedSince: never}, m.Export(), all)
+		if pass(firstSpread + 2*time.Second); m.Verdicts()[1].Health != routing.Down {
+			t.Errorf("soon after a restart: got %+v, want down", m.Verdicts()[1])
+		}
 	})
 }
 
