@@ -22,7 +22,10 @@ func (x *exchange) takeShare() bool {
 	if !x.takeProbeSlot() && !x.conn.Admit(s, fairshare.Share) {
 		x.closeConn = x.closeConn || x.in.ProtoMajor < 2 || x.conn.Unshared()
 		if x.overShare = x.conn.Admit(s, x.overflowRoom()); !x.overShare {
-			return x.refuseOverShare()
+			if x.route.Action.MayServe() {
+				x.countOverShare()
+			}
+			return x.refuse(ReasonOverShare)
 		}
 	}
 	x.holdsShare = true
@@ -40,19 +43,17 @@ func (x *exchange) overflowRoom() fairshare.Stretch {
 	return fairshare.RequestOverflow
 }
 
-// refuseOverShare refuses the request, and tells steering that the service has failed here. The request
+// countOverShare tells steering that the service has failed here, so that DNS moves its clients. The request
 // does not count towards the load of the location, because that would move other services too.
-func (x *exchange) refuseOverShare() bool {
-	if x.g.opts.GateOf != nil && !x.probe && !x.arrival.Relayed && x.route.Action.MayServe() {
+func (x *exchange) countOverShare() {
+	if x.g.opts.GateOf != nil && !x.probe && !x.arrival.Relayed {
 		if gate := x.g.opts.GateOf(x.arrival.Host); gate != nil {
 			gate.Meters().Stayed.Count(outlier.Failed, x.arrival.Client.Addr(), x.start)
 		}
 	}
-	return x.refuse(ReasonOverShare)
 }
 
-// overflow relays a request that exceeds the share of its service, and reports whether it did. Steering
-// counts it as failed here, so that DNS moves the clients of this service before requests are refused.
+// overflow relays a request that exceeds the share of its service, and reports whether it did.
 func (x *exchange) overflow() bool {
 	if !x.overShare || x.conn.Pinned() || record.HasConnectionAuth(x.r.Header) {
 		return false
@@ -60,7 +61,8 @@ func (x *exchange) overflow() bool {
 	if !x.tryRelay(x.route.Then(disposition.Full), record.Failover{}) {
 		return false
 	}
-	x.measured.End(outlier.Failed, x.now())
+	x.measured.End(outlier.Ignored, x.start)
+	x.countOverShare()
 	return true
 }
 

@@ -404,14 +404,17 @@ func (c *closing) Close() error { c.closed.Add(1); return nil }
 func TestRetries(t *testing.T) {
 	tests := []struct {
 		name, method, body string
-		key                bool
+		key, optIn         bool
 		attempts           int
 	}{
-		{"get", http.MethodGet, "", false, 2},
-		{"put with a body", http.MethodPut, "text", false, 2},
-		{"put with too long a body", http.MethodPut, strings.Repeat("x", 64<<10+1), false, 1},
-		{"post", http.MethodPost, "text", false, 1},
-		{"post with a key", http.MethodPost, "text", true, 2},
+		{"get", http.MethodGet, "", false, false, 2},
+		{"put with a body", http.MethodPut, "text", false, true, 2},
+		{"put by default", http.MethodPut, "text", false, false, 1},
+		{"delete by default", http.MethodDelete, "", false, false, 1},
+		{"put with too long a body", http.MethodPut, strings.Repeat("x", 64<<10+1), false, true, 1},
+		{"post", http.MethodPost, "text", false, true, 1},
+		{"post with a key", http.MethodPost, "text", true, true, 2},
+		{"post with a key by default", http.MethodPost, "text", true, false, 1},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -445,7 +448,7 @@ func TestRetries(t *testing.T) {
 			if test.key {
 				r.Header.Set("Idempotency-Key", "1")
 			}
-			c := backend.Call{Retry: true}
+			c := backend.Call{Retry: true, ResendWrites: test.optIn}
 			_, err := send(target, r, &c)
 			if len(c.Attempts) != test.attempts || (err == nil) != (test.attempts == 2) {
 				t.Errorf("got %d attempts and %v, want %d", len(c.Attempts), err, test.attempts)

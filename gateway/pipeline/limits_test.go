@@ -130,7 +130,7 @@ func TestRefusedChunkedBodyIsDrained(t *testing.T) {
 func TestRetryBufferUsesTheBudget(t *testing.T) {
 	for limit, wantReserved := range map[int64]int64{1 << 20: 60_000, 200_000: 0} {
 		budget := membudget.New(limit)
-		s, _ := budgetStage(t, budget, API{Name: "orders", Backend: "pool"})
+		s, _ := budgetStage(t, budget, API{Name: "orders", Backend: "pool", ResendWrites: true})
 		report := func(w http.ResponseWriter, r *http.Request) {
 			n, _ := io.Copy(io.Discard, r.Body)
 			fmt.Fprint(w, n, budget.Stats().Used)
