@@ -138,6 +138,8 @@ func (cm *committer) newHead(g *snapshot.Generation, before *snapshot.Live, prev
 			parent = planhead.Head{Term: h.Parent.Term, Seq: h.Parent.Seq, Writer: entry.WriterID, Lineage: entry.Lineage}
 		}
 		h.Lineage = parent.Ancestry()
+	} else if p.term != 0 { // this node has missed all plans, so its promotion supersedes all
+		h.Lineage = planhead.Spans{{Term: 1}}
 	}
 	h.Lineage = h.Lineage.With(planhead.Span{Term: h.Term, Writer: h.Writer, First: h.Seq, Last: h.Seq})
 	return h
