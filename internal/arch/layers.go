@@ -37,7 +37,7 @@ func layers() []layer {
 		{path: "internal/bufpool"},
 		{path: "internal/certfile", allow: []string{"internal/text/textfile"}},
 		{path: "internal/loglimit"},
-		{path: "routing/outlier"},
+		{path: "routing/outlier", allow: []string{"internal/success"}},
 		{path: "internal/success", pure: true},
 		{path: "internal/panics"}, // every package that is not pure may import this and the next five
 		{path: "internal/random"},

@@ -24,7 +24,6 @@ type Sample struct {
 	Relayed   uint64                          `json:"relayed,omitempty"`
 	Refused   uint64                          `json:"refused,omitempty"`
 	Errors    uint64                          `json:"errors,omitempty"`
-	Rejected  uint64                          `json:"rejected,omitempty"`
 	Abandoned uint64                          `json:"abandoned,omitempty"`
 	// Late and Latency hold histogram bucket counts. The bucket bounds are in NodeLog.LateBounds
 	// and NodeLog.LatencyBounds.
@@ -61,10 +60,6 @@ type NodeLog struct {
 	Uncertainty int64 `json:"doubtMillis,omitempty"`
 
 	Profiles []ProfileResult `json:"profiles,omitempty"`
-
-	// HasRejections is false in logs of releases that did not count rejected and abandoned
-	// requests.
-	HasRejections bool `json:"hasRejections,omitempty"`
 
 	// Results has the counts of each drilled service, from a minute before the drill until its end.
 	Results map[routing.ProfileName][]resultRow `json:"results,omitempty"`
@@ -147,7 +142,7 @@ func (s Sample) atLeast(before Sample) bool {
 }
 
 func (s Sample) scalars() []uint64 {
-	return []uint64{s.Arrivals, s.Served, s.Relayed, s.Refused, s.Errors, s.Rejected, s.Abandoned}
+	return []uint64{s.Arrivals, s.Served, s.Relayed, s.Refused, s.Errors, s.Abandoned}
 }
 
 func grewAnswers(now, before map[routing.LocationName]uint64) bool {
@@ -235,7 +230,7 @@ func (l NodeLog) between(from, to Stamp) Sample {
 func (s Sample) minus(o Sample) Sample {
 	out := Sample{
 		At: s.At, Arrivals: s.Arrivals - o.Arrivals, Served: s.Served - o.Served, Relayed: s.Relayed - o.Relayed,
-		Refused: s.Refused - o.Refused, Errors: s.Errors - o.Errors, Rejected: s.Rejected - o.Rejected, Abandoned: s.Abandoned - o.Abandoned,
+		Refused: s.Refused - o.Refused, Errors: s.Errors - o.Errors, Abandoned: s.Abandoned - o.Abandoned,
 		Late: minus(s.Late, o.Late), Latency: minus(s.Latency, o.Latency),
 	}
 	out.Answers = make(map[routing.LocationName]uint64, len(s.Answers))

@@ -117,12 +117,10 @@ func NewReport(t *Timeline) *Report {
 	r.Latency = t.phases(spans)
 	r.Detection = t.detection(r.Decided, spans)
 	r.Incomplete = t.incomplete(spans)
-	services := t.recoveries()
-	r.judgeClients(t, services)
-	r.Comparisons, r.Notes = t.comparisons(len(r.Incomplete) == 0, services)
+	r.judgeClients(t, t.recoveries())
 	r.Verdict, r.Clauses = evaluateHypothesis(r)
 	r.Events = t.events()
-	r.Notes = append(t.notes(), r.Notes...)
+	r.Notes = t.notes()
 	return r
 }
 

@@ -1,17 +1,12 @@
 package success
 
-import (
-	"math"
-	"math/bits"
-)
+import "math/bits"
 
 const (
 	// minRequests is the number of requests that any conclusion needs.
 	minRequests = 10
 	// minClients is the number of rejected clients that shows an outage without a recent past.
 	minClients = 5
-	// likely and certain are the standard deviations by which successes must have fallen.
-	likely, certain = 3.5, 5
 	// Confirmations is the number of seconds for which a conclusion must hold. The evidence of other
 	// gateways arrives within that time.
 	Confirmations = 4
@@ -31,13 +26,13 @@ func (c Comparison) plus(o Comparison) Comparison {
 
 // replaced reports whether bad requests have taken the place of most successes. That is not so if the
 // clients have left, or if the bad requests are additional ones.
-func (c Comparison) replaced(deviations float64) bool {
+func (c Comparison) replaced(threshold float64) bool {
 	was, is := c.Before.Succeeded, c.Now.Succeeded
-	if was < minRequests || 4*is > was || float64(was-is) < deviations*math.Sqrt(float64(was+is)) {
+	if was < minRequests || 4*is > was || !Fewer(float64(is), float64(was), 1, threshold) {
 		return false
 	}
 	rose := func(before, now Counts) bool {
-		return now.Bad() >= before.Bad()+max(minRequests, (was-is)/2) && Worse(before, now)
+		return now.Bad() >= before.Bad()+max(minRequests, (was-is)/2) && Worse(before, now, Evident)
 	}
 	return rose(c.Before, c.Now) || c.Changed && rose(c.Before.Strict(), c.Now.Strict())
 }
@@ -45,7 +40,7 @@ func (c Comparison) replaced(deviations float64) bool {
 // replacedAtSameRate needs fewer requests than replaced, but no additional traffic may have appeared,
 // and there must be a change or other evidence.
 func (c Comparison) replacedAtSameRate(corroborated bool) bool {
-	return (corroborated || c.Changed) && c.Now.Total() <= c.Before.Total()+c.Before.Succeeded && c.replaced(likely)
+	return (corroborated || c.Changed) && c.Now.Total() <= c.Before.Total()+c.Before.Succeeded && c.replaced(Certain)
 }
 
 func (c Comparison) mostlyBad() bool {
@@ -86,8 +81,8 @@ func (e *Evidence) stopped() bool {
 	nothingWorks := e.Short.Now.Succeeded == 0 && (manyClients || e.Failing() && e.Streak >= 2*minRequests)
 	// A few missing successes can be chance, and one client can be rejected for its own reasons.
 	several := bits.OnesCount64(e.Clients) > 2 || e.Failing()
-	return e.Short.replaced(certain) || e.Short.replacedAtSameRate(several) || e.Long.replacedAtSameRate(several) ||
-		nothingWorks
+	return nothingWorks || e.Short.replaced(Overwhelming) ||
+		e.Short.replacedAtSameRate(several) || e.Long.replacedAtSameRate(several)
 }
 
 // Alarm is raised when requests stop succeeding, and stays so until they succeed again or nobody sends any.

@@ -2,8 +2,9 @@
 //
 //	Counts, every second ─► History ─► Evidence, summed over all gateways ─► Alarm
 //
-// Worse compares two periods that the caller chooses, as a drill does. An Alarm has no such
-// periods and can wake someone up, so it also requires that nearly nothing succeeds any more.
+// Ratio.Differs is the one significance test of steering, trials, alerts and drills. Worse applies it to the
+// share of bad requests in two periods, and Fewer to their number. An Alarm can wake someone up, so it also
+// requires that nearly nothing succeeds any more.
 //
 // The package does no I/O, and measures time in calls of History.Add.
 package success

@@ -2,7 +2,8 @@ package outlier
 
 import (
 	"fmt"
-	"math"
+
+	"meridian/internal/success"
 )
 
 // Cause is a way in which requests can be bad.
@@ -33,7 +34,7 @@ func (c Cause) minGap() float64 {
 	if c == Slow {
 		return 0.4
 	}
-	return 0.05
+	return success.MinRise
 }
 
 const (
@@ -46,30 +47,15 @@ const (
 	fewBad = 3
 )
 
-// The thresholds of the G-test. Decaying sums vary half as much as plain counts, so chance exceeds
-// certain less than once in ten million comparisons, and evident about once in 100,000. likely is for
-// the plain counts of a trial, where chance exceeds it in about one of a hundred, and plausible in
-// one of ten.
-const (
-	plausible = 2
-	likely    = 6
-	evident   = 10
-	certain   = 14
-)
+// Decaying sums vary half as much as plain counts, so chance exceeds certain less than once in ten
+// million comparisons, and evident about once in 100,000. The others are for the plain counts of a trial.
+const plausible, likely, evident, certain = success.Plausible, success.Likely, success.Evident, success.Certain
 
 // Ratio is a number of bad requests out of a total.
-type Ratio struct {
-	Bad float64 `json:"bad"`
-	Of  float64 `json:"of"`
-}
+type Ratio success.Ratio
 
 // Rate returns the share of bad requests, or 0 if there are no requests.
-func (r Ratio) Rate() float64 {
-	if r.Of <= 0 {
-		return 0
-	}
-	return min(1, r.Bad/r.Of)
-}
+func (r Ratio) Rate() float64 { return success.Ratio(r).Rate() }
 
 func (r Ratio) percent() string { return fmt.Sprintf("%.0f%%", 100*r.Rate()) }
 
@@ -100,22 +86,13 @@ func (r Ratio) exceeds(o Ratio, cause Cause) bool { return r.above(o, cause.minG
 func (r Ratio) rose(past Ratio, cause Cause) bool { return r.above(past, cause.minGap(), 2) }
 
 func (r Ratio) above(o Ratio, gap, oddsRatio float64) bool {
-	p, q := r.Rate(), o.Rate()
-	return p-q >= gap && p*(1-q) >= oddsRatio*q*(1-p)
+	return success.Ratio(r).Above(success.Ratio(o), gap, oddsRatio)
 }
 
 // differs reports whether the difference between two rates is too large to be chance.
 func (r Ratio) differs(o Ratio, threshold float64) bool {
-	return 2*(r.logLikelihood()+o.logLikelihood()-r.plus(o).logLikelihood()) >= threshold
+	return success.Ratio(r).Differs(success.Ratio(o), threshold)
 }
 
 // changed reports whether r is significantly different from a past, which may be unknown.
 func (r Ratio) changed(past Ratio) bool { return past.Of == 0 || r.differs(past, evident) }
-
-func (r Ratio) logLikelihood() float64 {
-	p := r.Rate()
-	if p <= 0 || p >= 1 {
-		return 0
-	}
-	return r.Of * (p*math.Log(p) + (1-p)*math.Log1p(-p))
-}

@@ -85,7 +85,7 @@ func (d *Runner) requestCounts(name routing.ProfileName, histograms bool) drill.
 	}
 	c := d.opts.ProfileCounts(name, histograms)
 	out := drill.Counts{
-		Arrivals: c.Requests, Served: c.Served, Relayed: c.Relayed, Errors: c.Errors, Refused: c.Refused, Rejected: c.Rejected, Abandoned: c.Abandoned,
+		Arrivals: c.Requests, Served: c.Served, Relayed: c.Relayed, Errors: c.Errors, Refused: c.Refused, Abandoned: c.Abandoned,
 	}
 	for at, results := range d.opts.Counters().Results(name) {
 		if out.Results == nil {
@@ -111,7 +111,7 @@ func (d *Runner) totalCounts(l *snapshot.Live) drill.Counts {
 	c := d.opts.GatewayCounts()
 	here, relayed := c.Outcomes[stats.OutcomeHere], c.Outcomes[stats.OutcomeRelayed]
 	out.Arrivals, out.Served, out.Relayed = c.Clients.Requests, here.Requests, relayed.Requests
-	out.Refused, out.Rejected, out.Abandoned = c.Clients.Refused, c.Clients.Rejected, c.Clients.Abandoned
+	out.Refused, out.Abandoned = c.Clients.Refused, c.Clients.Abandoned
 	out.Errors = here.Errors + relayed.Errors
 	out.Late, out.Latency = lateHistogram(c.Late.Seconds), drillHistogram(here.Latency.Plus(relayed.Latency))
 	return out

@@ -56,6 +56,7 @@ func (cm *committer) commit(ctx context.Context, before *snapshot.Live, p propos
 	}
 	cm.checks.allowUndo(&p, g)
 	ctx = rpc.WithSkipList(ctx)
+	defer func() { cm.o.Canary.End(ctx, err == nil) }()
 	held, err := cm.checks.checkProposal(ctx, before, g, p)
 	if err != nil {
 		return out, err

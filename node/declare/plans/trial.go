@@ -19,6 +19,7 @@ import (
 // Canary tries plans on live requests. See package canary.
 type Canary interface {
 	Prepare(ctx context.Context, s canary.Services, running map[cluster.NodeID]bool) canary.Trial
+	End(ctx context.Context, committed bool)
 	Progress() string
 }
 

@@ -22,6 +22,8 @@ import (
 // slowCanary takes 6 s to return its evidence.
 type slowCanary struct{ evidence string }
 
+func (slowCanary) End(context.Context, bool) {}
+
 func (slowCanary) Progress() string { return "" }
 
 func (c slowCanary) Prepare(_ context.Context, s canary.Services, _ map[cluster.NodeID]bool) canary.Trial {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
@@ -68,7 +69,7 @@ func TestGoodChangesOnNoisyTraffic(t *testing.T) {
 	})
 }
 
-// TestSlowFailuresAreHeld applies a plan whose requests are still open, and then fail, between two attempts.
+// TestSlowFailuresAreHeld applies a plan whose requests stay open for a second, and then fail.
 // Busy gateways have plenty of successes before the first failure.
 func TestSlowFailuresAreHeld(t *testing.T) {
 	longtest.Mark(t)
@@ -82,7 +83,7 @@ func TestSlowFailuresAreHeld(t *testing.T) {
 			<retry condition="@(true)" count="1" interval="1"><set-variable name="wait" value="1"/></retry>
 			<return-response><set-status code="500" reason="Error"/></return-response>
 		</when></choose>`
-		const unseen = 2 * 10 // each attempt ends with a second's worth of requests that have yet to fail
+		const unseen = 2 * 10 // the trial ends with a second's worth of requests that have yet to fail
 		r.expectHeld(wrong, (trialFailures+unseen)*r.setup.load())
 	})
 }
@@ -161,8 +162,12 @@ func runChangeWorlds(t *testing.T, seeds []uint64, setup func(uint64, *rand.Rand
 
 // rightChange applies a plan that works.
 func (r *changeRun) rightChange() {
-	r.allowFailures("a right change fails no request", 0)
-	r.plan = r.rightPlan()
+	r.allowFailures("a right change fails no request, and never switches back", 0)
+	if r.plan = r.rightPlan(); r.world.Gateways {
+		r.locked(func() {
+			r.period.next, r.period.switched = fmt.Sprint(r.plan.revision, "/", r.plan.deployment), map[netip.Addr]bool{}
+		})
+	}
 	r.complete(r.submit(r.plan), changeLimit)
 	r.expectPlan("a right change is in force everywhere", 2*time.Second)
 }

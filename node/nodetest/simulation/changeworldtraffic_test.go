@@ -39,6 +39,9 @@ type changePeriod struct {
 	allowed, failed int
 	plan            string // the required value of changePlanHeader, if any
 	primaryLost     bool   // requests to region 0 need not get a response
+
+	next     string              // the value of changePlanHeader from which no gateway may go back, if any
+	switched map[netip.Addr]bool // the gateways that have responded with next
 }
 
 // changeExclusion names a location, or its first backend, that must get no requests.
@@ -228,9 +231,16 @@ func (r *changeRun) request(from, client int, path string, want int) {
 		r.fail("a client is sent to %v in the excluded location %s", address, r.excluded.location)
 	}
 	r.tasks.Go(func() {
+		var switched bool
+		r.locked(func() { switched = period.switched[address] })
 		status, plan, err := r.send(pool, address, path, want)
 		r.mu.Lock()
 		defer r.mu.Unlock()
+		if period.next != "" && plan == period.next {
+			period.switched[address] = true
+		} else if switched && plan != "" {
+			r.violate("broken law %q: the gateway at %v went back to %s", period.law, address, plan)
+		}
 		switch {
 		case err != nil && period.primaryLost && known && region == 0:
 		case want != http.StatusOK:

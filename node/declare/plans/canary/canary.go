@@ -20,10 +20,15 @@ import (
 )
 
 const (
-	callTrial rpc.Method[request, response] = "plan.trial"
+	callTrial   rpc.Method[request, response] = "plan.trial"
+	callControl rpc.Method[subject, control]  = "plan.trial.control"
 
-	firstLease, secondLease = 4 * time.Second, 2 * time.Second
-	callTimeout             = 2 * time.Second // beyond the leases
+	firstStage, secondStage = 3500 * time.Millisecond, 2 * time.Second
+	callTimeout             = 3 * time.Second // beyond the duration of a stage
+	// urgentTimeout limits the calls during which requests may be failing.
+	urgentTimeout = 700 * time.Millisecond
+	// A gateway keeps a plan that has passed for firstLease, and for renewedLease from each later call.
+	firstLease, renewedLease = 5 * time.Second, 15 * time.Second
 )
 
 // Services lists the path prefixes of each service whose requests a plan handles differently.
@@ -33,8 +38,10 @@ type Services = map[routing.ProfileName][]string
 type request struct {
 	Services Services      `json:"services,omitempty"`
 	Plan     []byte        `json:"plan,omitempty"`
-	Lease    time.Duration `json:"lease,omitempty"`
-	Progress string        `json:"progress,omitempty"` // for Canary.Progress
+	Duration time.Duration `json:"lease,omitempty"`    // of the stage
+	Progress string        `json:"progress,omitempty"` // announces a stage; see Canary.Progress
+	First    bool          `json:"first,omitempty"`    // the announced stage is the first
+	Abort    bool          `json:"abort,omitempty"`    // the plan will not be committed
 }
 
 type response struct {
@@ -64,16 +71,21 @@ type Options struct {
 type Canary struct {
 	o        Options
 	progress atomic.Pointer[progress]
-	trying   sync.Mutex // held during a trial
+	involved atomic.Pointer[[]members.Registration] // the nodes that End must inform
+	trying   sync.Mutex                             // held while a plan or the limits are being watched
+	limits   limit.Forecast                         // of the active plan; guarded by trying
 
-	mu      sync.Mutex
-	history map[subject][]reading
+	mu       sync.Mutex
+	history  map[subject][]reading
+	controls judges // follow the active plan since the stage began
+	lease    *lease
 }
 
-// New registers the method that the primary calls.
+// New registers the methods that other nodes call.
 func New(o Options) *Canary {
 	c := &Canary{o: o}
 	callTrial.Handle(o.Members, c.serve)
+	callControl.Handle(o.Members, c.serveControl)
 	return c
 }
 
@@ -85,7 +97,7 @@ func (c *Canary) Progress() string {
 	return ""
 }
 
-// Trial tries a plan on live requests, and returns why it must be held, or "".
+// Trial tries a plan on live requests, and returns why it must be held, or "". Canary.End must follow.
 type Trial func(context.Context, *snapshot.Generation) string
 
 // Prepare chooses gateways among this node and the running ones. It returns nil if none has enough traffic.
@@ -98,21 +110,29 @@ func (c *Canary) Prepare(ctx context.Context, services Services, running map[clu
 		return nil
 	}
 	return func(ctx context.Context, next *snapshot.Generation) string {
-		r := request{Services: services, Lease: firstLease}
+		c.involved.Store(&nodes)
+		r := request{Services: services, Duration: firstStage, First: true}
 		r.Plan, _ = next.Bundle.Encode() // the other nodes have compiled it
 		text := c.stage(ctx, nodes, gateways[:1], r)
-		if r.Lease = secondLease; text == "" && len(gateways) > 1 {
+		if r.Duration, r.First = secondStage, false; text == "" && len(gateways) > 1 {
 			text = c.stage(ctx, nodes, gateways[1:], r)
+		}
+		if text == "" {
+			text = c.announce(ctx, nodes, request{})
 		}
 		return text
 	}
 }
 
-func (c *Canary) call(ctx context.Context, nodes []members.Registration, r request) ([]response, []error) {
-	timeout := callTimeout
-	if r.Plan != nil {
-		timeout += 2*r.Lease + controlTime
+// End ends the latest trial, if there was one. Unless its plan was committed, the gateways return to the active one.
+func (c *Canary) End(ctx context.Context, committed bool) {
+	if nodes := c.involved.Swap(nil); nodes != nil && !committed {
+		_, _ = c.call(context.WithoutCancel(ctx), *nodes, request{Abort: true}, urgentTimeout) // leases end anyway
 	}
+}
+
+func (c *Canary) call(ctx context.Context, nodes []members.Registration, r request, timeout time.Duration,
+) ([]response, []error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	return rpc.Each(nodes, func(n members.Registration) (response, error) {
@@ -125,7 +145,7 @@ func (c *Canary) call(ctx context.Context, nodes []members.Registration, r reque
 
 // choose returns the busiest gateway of each location that has traffic, the busiest of all first.
 func (c *Canary) choose(ctx context.Context, nodes []members.Registration, services Services) (out []members.Registration) {
-	responses, _ := c.call(ctx, nodes, request{Services: services}) // a node that fails has no rate
+	responses, _ := c.call(ctx, nodes, request{Services: services}, callTimeout) // a node that fails has no rate
 	rates, taken := map[cluster.NodeID]float64{}, map[routing.LocationName]bool{}
 	for i := range nodes {
 		rates[nodes[i].ID] = responses[i].Rate
@@ -145,9 +165,12 @@ func (c *Canary) stage(ctx context.Context, all, gateways []members.Registration
 	for i := range gateways {
 		names = append(names, gateways[i].Name)
 	}
-	text := fmt.Sprintf("trying the plan on live requests at %s for about %v", strings.Join(names, ", "), r.Lease)
-	_, _ = c.call(ctx, all, request{Progress: text, Lease: r.Lease})
-	responses, errs := c.call(ctx, gateways, r)
+	notice := request{Services: r.Services, Duration: r.Duration, First: r.First}
+	notice.Progress = fmt.Sprintf("trying the plan on live requests at %s for about %v", strings.Join(names, ", "), r.Duration)
+	if text := c.announce(ctx, all, notice); text != "" {
+		return text
+	}
+	responses, errs := c.call(ctx, gateways, r, 2*r.Duration+callTimeout)
 	for i, name := range names {
 		if evidence := responses[i].Evidence; evidence != "" {
 			return fmt.Sprintf("the plan failed its trial on node %s: %s", name, evidence)
@@ -155,7 +178,12 @@ func (c *Canary) stage(ctx context.Context, all, gateways []members.Registration
 			return fmt.Sprintf("the trial of the plan on node %s did not finish (%v), so apply it again", name, err)
 		}
 	}
-	_, errs = c.call(ctx, all, request{})
+	return ""
+}
+
+// announce sends a request to all nodes, which also renews their leases. It returns why the plan must be held, or "".
+func (c *Canary) announce(ctx context.Context, all []members.Registration, r request) string {
+	_, errs := c.call(ctx, all, r, callTimeout)
 	if failed := len(slices.DeleteFunc(errs, func(err error) bool { return err == nil })); 2*failed >= len(all) {
 		return "the primary lost contact with other nodes during the trial of the plan, so apply it again"
 	}

@@ -3,6 +3,7 @@
 //	primary: which gateways have traffic? ─► the busiest one ─► one in each other location ─► commit
 //	gateway: serve the plan, and compare the results with its own recent ones (judge.go)
 //
-// A gateway serves the plan only for the few seconds that the primary's call grants, and stops as soon as
-// requests fail, so the loss of the primary needs no recovery. A plan is held only if it fails twice.
+// A gateway returns to the active plan as soon as requests fail, unless they also fail at gateways that are not in
+// the trial. Otherwise it keeps the new plan until the commit. It does so under a lease, so the loss of the primary
+// needs no recovery.
 package canary

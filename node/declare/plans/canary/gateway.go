@@ -11,39 +11,48 @@ import (
 	"meridian/configs"
 	"meridian/gateway/stats"
 	"meridian/internal/backoff"
+	"meridian/node/base/members"
+	"meridian/node/base/members/rpc"
 	"meridian/node/state/snapshot"
 	"meridian/routing"
 )
 
 const (
 	judgeInterval = 50 * time.Millisecond
-	// controlTime separates two attempts, so that a brief fault of the application does not fail both.
-	controlTime = 1200 * time.Millisecond
+	// limitsTime is how long the rate limits of the active plan are watched before a trial.
+	limitsTime = 900 * time.Millisecond
 )
 
 // subject is a service, or one of its APIs. A small API that fails would not show in the sum of all.
 type subject struct {
-	profile routing.ProfileName
-	api     string
+	Profile routing.ProfileName `json:"profile"`
+	API     string              `json:"api,omitempty"`
 }
 
 func (s subject) String() string {
-	if s.api != "" {
-		return fmt.Sprintf("API %s of %s", s.api, s.profile)
+	if s.API != "" {
+		return fmt.Sprintf("API %s of %s", s.API, s.Profile)
 	}
-	return string(s.profile)
+	return string(s.Profile)
 }
 
-type baselines = map[subject]period
+type judges = map[subject]*judge
+
+// lease is the time for which a gateway serves a plan that is not committed.
+type lease struct {
+	*time.Timer
+	restore func()
+	active  string // the hash of the active plan; a commit ends the lease
+}
 
 func (c *Canary) read(s subject) reading {
 	g, r := c.o.Gateway(), reading{at: time.Now()}
-	if s.api == "" {
-		r.open, r.relayed = g.InFlight(), g.Stats().ProfileCounts(s.profile, false).Relayed
-		for _, results := range g.Stats().Results(s.profile) {
+	if s.API == "" {
+		r.open, r.relayed = g.InFlight(), g.Stats().ProfileCounts(s.Profile, false).Relayed
+		for _, results := range g.Stats().Results(s.Profile) {
 			r.add(results.Counts(), results.Details())
 		}
-	} else if results := g.Stats().Profile(s.profile).API(s.api); results != nil {
+	} else if results := g.Stats().Profile(s.Profile).API(s.API); results != nil {
 		r.add(results.Counts(), results.Details())
 	}
 	return r
@@ -52,7 +61,7 @@ func (c *Canary) read(s subject) reading {
 // subjects lists the subjects of a service, and has the gateway count their results.
 func (c *Canary) subjects(s *configs.Service, id routing.ProfileID) []subject {
 	name, apis := s.Plan.Profiles[id].Name, []string(nil)
-	out := []subject{{profile: name}}
+	out := []subject{{Profile: name}}
 	if used := s.Uses[id].APIs; len(used) > 1 && c.history[out[0]] != nil {
 		for _, i := range used {
 			api := cmp.Or(s.APIs[i].DisplayName, s.APIs[i].Name)
@@ -83,15 +92,14 @@ func (c *Canary) Measure() {
 	c.history = next
 }
 
-// baselines returns the recent results of those services on which this gateway can try a plan.
-func (c *Canary) baselines(services Services) baselines {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	out := baselines{}
+// newJudges begins to follow those services on which this gateway can try a plan. The caller holds mu.
+func (c *Canary) newJudges(services Services) judges {
+	out := judges{}
 	for s, past := range c.history {
-		if slices.ContainsFunc(services[s.profile], c.o.Gateway().Stats().Profile(s.profile).HasServed) {
-			if p := baseline(past, c.read(s)); p.isTestable() {
-				out[s] = p
+		if slices.ContainsFunc(services[s.Profile], c.o.Gateway().Stats().Profile(s.Profile).HasServed) {
+			now := c.read(s)
+			if p := baseline(past, now); p.isTestable() {
+				out[s] = &judge{before: p, start: now, last: now, ask: func() control { return c.askControls(s) }}
 			}
 		}
 	}
@@ -101,106 +109,114 @@ func (c *Canary) baselines(services Services) baselines {
 // serve handles callTrial.
 func (c *Canary) serve(ctx context.Context, _ cluster.NodeID, r request) (out response, err error) {
 	if r.Progress != "" {
-		c.progress.Store(&progress{r.Progress, time.Now().Add(r.Lease)})
+		c.progress.Store(&progress{r.Progress, time.Now().Add(limitsTime + r.Duration)})
 	}
-	before := c.baselines(r.Services)
-	var lease time.Duration
-	for _, p := range before {
-		out.Rate, lease = out.Rate+p.rate(), max(lease, p.lease())
+	all := c.follow(r)
+	for _, j := range all {
+		out.Rate += j.before.rate()
 	}
-	if r.Plan == nil || len(before) == 0 {
+	if len(all) == 0 || r.Plan == nil && !r.First {
 		return out, nil
 	}
 	c.trying.Lock()
 	defer c.trying.Unlock()
-	g, err := c.o.Compiler.CompileProposed(r.Plan, c.o.Live().Generation)
-	if err != nil {
-		return out, err
+	if r.Plan == nil {
+		c.limits = c.o.WatchLimits(func() { backoff.Sleep(ctx.Done(), limitsTime) })
+		c.follow(r) // the stage begins only now
+		return out, nil
 	}
-	out.Evidence = c.tryTwice(ctx, g, before, min(r.Lease, lease))
-	return out, nil
+	g, err := c.o.Compiler.CompileProposed(r.Plan, c.o.Live().Generation)
+	if err == nil {
+		out.Evidence = c.try(ctx, g, r)
+	}
+	return out, err
 }
 
-func (c *Canary) tryTwice(ctx context.Context, g *snapshot.Generation, before baselines, lease time.Duration) string {
-	var first, second finding
-	open := c.o.Gateway().InFlight()
-	limits := c.o.WatchLimits(func() { first = c.try(ctx, g, before, lease, finding{}) })
-	if first.evidence == "" && tightLimit(limits, nil, before) == "" {
+// follow renews or ends the lease, and returns new judges for the services of a request.
+func (c *Canary) follow(r request) judges {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch l := c.lease; {
+	case l == nil:
+	case !l.Stop() || l.active != c.o.Live().Bundle.Hash:
+		c.lease = nil
+	case r.Abort:
+		l.restore()
+		c.lease = nil
+	default:
+		l.Reset(renewedLease)
+	}
+	if c.controls = nil; r.Progress != "" && c.lease == nil {
+		c.controls = c.newJudges(r.Services)
+	}
+	return c.newJudges(r.Services)
+}
+
+// try serves a plan, and returns the evidence against it. If there is none, the gateway keeps the plan under a lease.
+func (c *Canary) try(ctx context.Context, g *snapshot.Generation, r request) (evidence string) {
+	c.follow(request{Abort: true}) // the lease of an earlier trial must not end this one
+	active, restore := c.o.Live().Bundle.Hash, c.o.Serve(g)
+	all := c.follow(r)
+	limits := c.o.WatchLimits(func() { evidence = c.watch(ctx, all, r.Duration) })
+	evidence = cmp.Or(evidence, tightLimit(limits, c.limits, all))
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if evidence == "" && ctx.Err() == nil {
+		c.lease = &lease{time.AfterFunc(firstLease, restore), restore, active}
 		return ""
 	}
-	unfinished := uint64(max(0, c.o.Gateway().InFlight()-open)) // they may fail under the active plan
-	start := map[subject]reading{}
-	for name := range before {
-		start[name] = c.read(name)
-	}
-	backoff.Sleep(ctx.Done(), controlTime/4) // open requests still run the policies of the trial
-	existing := c.o.WatchLimits(func() { backoff.Sleep(ctx.Done(), controlTime*3/4) })
-	wasTight := tightLimit(limits, existing, before) != ""
-	if passed := first.evidence == "" && !wasTight; passed || ctx.Err() != nil {
-		return first.evidence
-	}
-	for name, p := range before { // faults that continue under the active plan are not the new one's
-		control := between(start[name], c.read(name))
-		noisier := float64(control.Bad()+control.limited)/control.seconds > 2*float64(p.Bad()+p.limited)/p.seconds
-		if noisier && control.Bad()+control.limited >= minBad+unfinished && control.rate() > p.rate()/2 {
-			before[name] = control
-		}
-	}
-	limits = c.o.WatchLimits(func() { second = c.try(ctx, g, before, secondLease, first) })
-	if second.evidence == "" && wasTight {
-		return tightLimit(limits, existing, before)
-	}
-	return second.evidence
+	restore()
+	c.forget(all)
+	return evidence
 }
 
-// finding is the result of an attempt. It is the zero value if the plan has passed.
-type finding struct {
-	subject  subject
-	evidence string
-}
-
-// try serves a plan until its lease ends or a service does clearly worse, and returns the evidence for that.
-// The evidence of an earlier attempt stands unless requests succeed.
-func (c *Canary) try(ctx context.Context, g *snapshot.Generation, before baselines, lease time.Duration, earlier finding,
-) finding {
-	open := c.o.Gateway().InFlight()
-	restore := c.o.Serve(g)
-	judges := map[subject]*judge{}
-	for name, p := range before {
-		start := c.read(name)
-		judges[name] = &judge{p, start, start}
-	}
-	defer c.forget(judges)
-	defer restore()
-	for end, final := time.Now().Add(lease), false; !final && backoff.Sleep(ctx.Done(), judgeInterval); {
-		final = !time.Now().Before(end)
-		settled := final || c.o.Gateway().InFlight() <= open // requests that pile up may be about to fail
-		for name, j := range judges {
-			if c.isWithheld(name.profile) { // its requests are relayed on purpose
+// watch returns the evidence that a subject does worse than before, or "". The trial ends early if the evidence is
+// overwhelming, and takes up to twice as long while there is doubt.
+func (c *Canary) watch(ctx context.Context, all judges, d time.Duration) string {
+	for start := time.Now(); backoff.Sleep(ctx.Done(), judgeInterval); {
+		elapsed := time.Since(start)
+		passed := elapsed >= d
+		for s, j := range all {
+			if c.isWithheld(s.Profile) { // its requests are relayed on purpose
 				continue
 			}
-			if evidence := j.evidence(c.read(name), final); evidence != "" {
-				return finding{name, fmt.Sprintf("for %s, %s", name, evidence)}
+			now, final := c.read(s), elapsed >= 2*d
+			if j.fails(now, final) {
+				return fmt.Sprintf("for %s, %s", s, j.evidence(now, final))
 			}
-			recovered := settled && name == earlier.subject && j.hasRecovered(c.read(name), final)
-			if recovered && !c.anyMostlyFails(judges, final) {
-				earlier, end = finding{}, time.Now()
-			}
+			passed = passed && !j.fails(now, true)
+		}
+		if passed {
+			break
 		}
 	}
-	return earlier
+	return ""
 }
 
-// anyMostlyFails reports whether most requests of a subject fail. A small API can do so while its service recovers.
-func (c *Canary) anyMostlyFails(judges map[subject]*judge, final bool) bool {
-	for name, j := range judges {
-		p := j.results(c.read(name))
-		byChance := final && p.Bad() == 1
-		if p.Bad() > p.Succeeded && !byChance && !c.isWithheld(name.profile) {
-			return true
-		}
+// askControls adds up the results of the gateways that are not in the trial.
+func (c *Canary) askControls(s subject) (sum control) {
+	ctx, cancel := context.WithTimeout(context.Background(), urgentTimeout)
+	defer cancel()
+	others := slices.DeleteFunc(slices.Clone(c.o.Members.Registered()), func(n members.Registration) bool {
+		return n.ID == c.o.Members.ID() || !n.CanTakeOver()
+	})
+	all, _ := rpc.Each(others, func(n members.Registration) (control, error) {
+		return callControl.Call(ctx, c.o.Members.CallAlive, n.ID, s)
+	})
+	for _, one := range all {
+		sum = control{sum.Before.Plus(one.Before), sum.Now.Plus(one.Now)}
 	}
-	return false
+	return sum
+}
+
+// serveControl handles callControl.
+func (c *Canary) serveControl(_ context.Context, _ cluster.NodeID, s subject) (out control, _ error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if j := c.controls[s]; j != nil {
+		out = control{j.before.Counts, between(j.start, c.read(s)).Counts}
+	}
+	return out, nil
 }
 
 func (c *Canary) isWithheld(name routing.ProfileName) bool {
@@ -209,11 +225,9 @@ func (c *Canary) isWithheld(name routing.ProfileName) bool {
 	return known && l.AssessFor(id, c.o.Location).Withheld() && l.Active[name].Location != c.o.Location
 }
 
-// forget keeps a trial out of the next baseline, where its failures would look like an incident.
-func (c *Canary) forget(judges map[subject]*judge) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for name, j := range judges {
+// forget keeps a failed trial out of the next baseline, where it would look like an incident. The caller holds mu.
+func (c *Canary) forget(all judges) {
+	for name, j := range all {
 		p := between(j.start, c.read(name))
 		for i := range c.history[name] {
 			r := &c.history[name][i]

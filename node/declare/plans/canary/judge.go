@@ -55,10 +55,10 @@ func baseline(history []reading, now reading) period {
 		return period{seconds: 1}
 	}
 	long, short := between(history[0], now), between(history[max(0, len(history)-3)], now)
-	incident := short.Bad() >= min(abortAfter, short.Succeeded) && success.Worse(long.Counts, short.Counts)
-	usual := long.rate() * short.seconds
-	busier := float64(short.Succeeded)-usual > min(usual, max(usual/4, success.Noise(2*usual)))
-	if incident || success.Worse(short.Counts, long.Counts) || short.Total() == 0 || busier {
+	changed := success.Worse(long.Counts, short.Counts, success.Likely) && short.Bad() >= minBad ||
+		success.Worse(short.Counts, long.Counts, success.Evident)
+	busier := success.Fewer(1.25*float64(long.Succeeded), float64(short.Succeeded), long.seconds/short.seconds, success.Likely)
+	if changed || busier || short.Total() == 0 {
 		return short
 	}
 	return long
@@ -67,68 +67,82 @@ func baseline(history []reading, now reading) period {
 // isTestable reports whether a service has enough traffic and mostly works. Otherwise the plan may be its repair.
 func (p period) isTestable() bool { return p.rate() >= minRate && p.Succeeded > p.Bad() }
 
-// lease returns how long a first attempt takes. A busy service needs less, which leaves time for a second one.
-func (p period) lease() time.Duration {
-	const busyRate, busyLease = 10, 3500 * time.Millisecond
-	if p.rate() >= busyRate {
-		return busyLease
-	}
-	return firstLease
-}
-
-// judge follows one service during a trial.
+// judge follows one subject during a trial.
 type judge struct {
 	before      period
 	start, last reading // last is the reading at the latest success
+
+	ask    func() control // returns the results of the gateways that are not in the trial
+	asked  time.Time
+	others control
 }
 
-// results returns those of the trial. Redirects are no successes if they have replaced all other ones.
-func (j *judge) results(now reading) period {
-	p := between(j.start, now)
-	if 10*j.before.redirects < j.before.Succeeded && p.redirects <= p.Succeeded && 4*p.redirects > 3*p.Succeeded {
-		p.Succeeded, p.Doubtful = p.Succeeded-p.redirects, p.Doubtful+p.redirects
-	}
-	return p
-}
-
-// hasRecovered reports whether a second attempt has had enough successes to outweigh the first.
-func (j *judge) hasRecovered(now reading, final bool) bool {
-	const plenty = 20
-	p := j.results(now)
-	if !final {
-		return p.seconds >= 1 && p.Succeeded >= plenty && p.Bad() < minBad
-	}
-	return p.Succeeded >= minBad || p.Succeeded > p.Bad()+p.Doubtful+p.relayed
-}
-
-// evidence describes how the trial is clearly worse than the baseline, or returns "".
-func (j *judge) evidence(now reading, final bool) string {
+// results returns the successes and the bad requests of the trial. Rejections, redirects, relays and open requests
+// also occur in a healthy service, so they count only in place of successes.
+func (j *judge) results(now reading, final bool) success.Counts {
 	if now.Succeeded > j.last.Succeeded {
 		j.last = now
 	}
-	p := j.results(now)
-	expected := j.before.rate() * p.seconds
-	missing := expected - float64(p.Succeeded)
-	// The rejections of a scanner come on top of the usual successes.
-	p.Rejected = min(p.Rejected, uint64(max(0, missing)+float64(j.before.Rejected)*p.seconds/j.before.seconds))
-	if j.before.limited == 0 {
+	p, b := between(j.start, now), j.before
+	if 10*b.redirects < b.Succeeded && p.redirects <= p.Succeeded && 4*p.redirects > 3*p.Succeeded {
+		p.Succeeded, p.Doubtful = p.Succeeded-p.redirects, p.Doubtful+p.redirects
+	}
+	scale := p.seconds / b.seconds
+	missing := max(0, scale*float64(b.Succeeded)-float64(p.Succeeded))
+	p.Rejected = min(p.Rejected, uint64(missing+scale*float64(b.Rejected)))
+	if b.limited == 0 {
 		p.Rejected, p.Doubtful = p.Rejected+p.limited, p.Doubtful-min(p.Doubtful, p.limited)
 	}
-	// Other doubtful results, relays and open requests are normal, so they count only in place of successes.
-	usual := float64(j.before.Doubtful+j.before.relayed) * p.seconds / j.before.seconds
-	suspect := float64(p.Doubtful+p.relayed) - usual
+	suspect := float64(p.Doubtful+p.relayed) - scale*float64(b.Doubtful+b.relayed)
 	if now.at.Sub(j.last.at) >= hangTime {
 		suspect += float64(max(0, p.open))
 	}
-	if missing >= min(expected, expected/8+success.Noise(expected)) {
+	const drift = 0.875 // traffic also falls for other reasons
+	if final && p.Succeeded == 0 || success.Fewer(float64(p.Succeeded), drift*float64(b.Succeeded), scale, threshold(final)) {
 		p.Rejected += uint64(max(0, min(suspect, missing)))
 	}
-	enough := p.Bad() >= abortAfter || final && p.Bad() >= minBad
-	// Looking many times gives chance many tries, so the evidence must be clear at half its size.
-	if !enough || !success.Worse(j.before.Counts, success.Counts{Succeeded: p.Succeeded / 2, Failed: p.Bad() / 2}) {
-		return ""
+	return p.Counts
+}
+
+// threshold is higher before the end of a trial, because looking many times gives chance many tries.
+func threshold(final bool) float64 {
+	if final {
+		return success.Evident
 	}
-	how := "they were redirected, relayed or not answered"
+	return success.Overwhelming
+}
+
+// fails reports whether the trial is clearly worse than the baseline, and not because of a fault that began everywhere.
+func (j *judge) fails(now reading, final bool) bool {
+	c := j.results(now, final)
+	enough := c.Bad() >= abortAfter || final && c.Bad() >= minBad
+	if !enough || !success.Worse(j.before.Counts, c, threshold(final)) {
+		return false
+	}
+	if 4*c.Succeeded < c.Bad() { // too many requests would fail while other gateways are asked
+		return true
+	}
+	if now.at.Sub(j.asked) >= time.Second || !j.others.explains(c) {
+		j.others, j.asked = j.ask(), now.at
+	}
+	return !j.others.explains(c)
+}
+
+// control holds the results of a subject at gateways that are not in the trial, before and during a stage.
+type control struct {
+	Before success.Counts `json:"before"`
+	Now    success.Counts `json:"now"`
+}
+
+// explains reports whether those gateways have become worse too, and about as bad as the trial.
+func (c control) explains(trial success.Counts) bool {
+	return c.Now.Bad() >= minBad && success.Worse(c.Before, c.Now, success.Evident) &&
+		!success.Worse(c.Now, trial, success.Evident)
+}
+
+// evidence describes a trial that fails.
+func (j *judge) evidence(now reading, final bool) string {
+	p, how := j.results(now, final), "they were redirected, relayed or not answered"
 	if all := between(j.start, now); now.lastError > 0 && 2*(all.Bad()+all.Doubtful) >= p.Bad() {
 		how = fmt.Sprint("the latest error had status ", now.lastError)
 	}

@@ -27,25 +27,49 @@ func (tr traffic) advance(rng *rand.Rand, r reading, d time.Duration) reading {
 	return r
 }
 
-// isHeld simulates both attempts of a trial.
-func isHeld(rng *rand.Rand, before, during traffic) bool {
+// isHeld simulates the first stage of a trial. others is the traffic of the remaining gateways during it.
+func isHeld(rng *rand.Rand, before, during traffic, others ...traffic) bool {
 	now := reading{at: time.Unix(1e9, 0)}
 	var history []reading
 	for range historyLength {
 		history, now = append(history, now), before.advance(rng, now, time.Second)
 	}
-	base := baseline(history, now)
-	fails := func() bool {
-		j := judge{base, now, now}
-		for left := base.lease() - judgeInterval; left >= 0; left -= judgeInterval {
-			if now = during.advance(rng, now, judgeInterval); j.evidence(now, left == 0) != "" {
-				return true
+	j, elsewhere := judge{before: baseline(history, now), start: now, last: now}, reading{}
+	j.ask = func() control { return control{j.before.Counts, elsewhere.Counts} }
+	for elapsed := judgeInterval; j.before.isTestable(); elapsed += judgeInterval {
+		now = during.advance(rng, now, judgeInterval)
+		for _, tr := range others {
+			elsewhere = tr.advance(rng, elsewhere, judgeInterval)
+		}
+		final := elapsed >= 2*firstStage
+		if failed := j.fails(now, final); failed || elapsed >= firstStage && !j.fails(now, true) {
+			return failed
+		}
+	}
+	return false
+}
+
+func TestUnrelatedErrorsHoldNoPlan(t *testing.T) {
+	rng := rand.New(rand.NewPCG(1, 4))
+	good, flaky, broken := traffic{succeeded: 20}, traffic{succeeded: 16, failed: 4}, traffic{succeeded: 5, failed: 15}
+	for name, tt := range map[string]struct {
+		here, others traffic
+		held         bool
+	}{
+		"errors everywhere":    {flaky, flaky, false},
+		"errors only here":     {flaky, good, true},
+		"far more errors here": {broken, flaky, true},
+	} {
+		wrong := 0
+		for range 200 {
+			if isHeld(rng, good, tt.here, tt.others, tt.others) != tt.held {
+				wrong++
 			}
 		}
-		return false
+		if t.Logf("%s: %d wrong results of 200", name, wrong); wrong > 4 {
+			t.Error("want at most 4")
+		}
 	}
-	first := base.isTestable() && fails()
-	return first && fails()
 }
 
 func TestGoodPlansPassOnNoisyTraffic(t *testing.T) {

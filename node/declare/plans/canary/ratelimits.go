@@ -8,9 +8,10 @@ import (
 
 // tightLimit describes a new rate limit that would reject most of its requests, or returns "". It uses
 // forecasts, because a trial is shorter than most periods. control is the forecast under the active plan.
-func tightLimit(trial, control limit.Forecast, before baselines) string {
-	for _, p := range before {
-		if 10*p.limited > p.Succeeded { // the plan may raise that limit, and throttled clients inflate the rate by retrying
+func tightLimit(trial, control limit.Forecast, all judges) string {
+	for _, j := range all {
+		// The plan may raise a limit that is in effect, and throttled clients inflate the rate by retrying.
+		if 10*j.before.limited > j.before.Succeeded {
 			return ""
 		}
 	}
