@@ -17,14 +17,13 @@ import (
 type Sample struct {
 	At Stamp `json:"at"`
 	// Pinned is true if the sample was taken at a drill event. Downsampling keeps pinned samples.
-	Pinned    bool                            `json:"pinned,omitempty"`
-	Answers   map[routing.LocationName]uint64 `json:"answers,omitempty"`
-	Arrivals  uint64                          `json:"arrivals,omitempty"`
-	Served    uint64                          `json:"served,omitempty"`
-	Relayed   uint64                          `json:"relayed,omitempty"`
-	Refused   uint64                          `json:"refused,omitempty"`
-	Errors    uint64                          `json:"errors,omitempty"`
-	Abandoned uint64                          `json:"abandoned,omitempty"`
+	Pinned   bool                            `json:"pinned,omitempty"`
+	Answers  map[routing.LocationName]uint64 `json:"answers,omitempty"`
+	Arrivals uint64                          `json:"arrivals,omitempty"`
+	Served   uint64                          `json:"served,omitempty"`
+	Relayed  uint64                          `json:"relayed,omitempty"`
+	Refused  uint64                          `json:"refused,omitempty"`
+	Errors   uint64                          `json:"errors,omitempty"`
 	// Late and Latency hold histogram bucket counts. The bucket bounds are in NodeLog.LateBounds
 	// and NodeLog.LatencyBounds.
 	Late    []uint64 `json:"late,omitempty"`
@@ -142,7 +141,7 @@ func (s Sample) atLeast(before Sample) bool {
 }
 
 func (s Sample) scalars() []uint64 {
-	return []uint64{s.Arrivals, s.Served, s.Relayed, s.Refused, s.Errors, s.Abandoned}
+	return []uint64{s.Arrivals, s.Served, s.Relayed, s.Refused, s.Errors}
 }
 
 func grewAnswers(now, before map[routing.LocationName]uint64) bool {
@@ -230,7 +229,7 @@ func (l NodeLog) between(from, to Stamp) Sample {
 func (s Sample) minus(o Sample) Sample {
 	out := Sample{
 		At: s.At, Arrivals: s.Arrivals - o.Arrivals, Served: s.Served - o.Served, Relayed: s.Relayed - o.Relayed,
-		Refused: s.Refused - o.Refused, Errors: s.Errors - o.Errors, Abandoned: s.Abandoned - o.Abandoned,
+		Refused: s.Refused - o.Refused, Errors: s.Errors - o.Errors,
 		Late: minus(s.Late, o.Late), Latency: minus(s.Latency, o.Latency),
 	}
 	out.Answers = make(map[routing.LocationName]uint64, len(s.Answers))

@@ -245,8 +245,6 @@ type Counts struct {
 	Refused uint64
 	// Errors counts the served or relayed requests whose client got a 5xx or no response.
 	Errors uint64
-	// Abandoned counts the requests whose client disconnected before the end of the response.
-	Abandoned uint64
 	// Late records how many seconds after the location was disabled each further request arrived.
 	Late Histogram
 	// Latency records the durations of served and relayed requests, in seconds.
@@ -310,7 +308,6 @@ func (t *accumulator) addCounters(c Counts) {
 	t.sum.Relayed += increase(l.Relayed, c.Relayed)
 	t.sum.Refused += increase(l.Refused, c.Refused)
 	t.sum.Errors += increase(l.Errors, c.Errors)
-	t.sum.Abandoned += increase(l.Abandoned, c.Abandoned)
 	answers := maps.Clone(t.sum.Answers)
 	if answers == nil {
 		answers = map[routing.LocationName]uint64{}
