@@ -27,7 +27,7 @@ type Profile struct {
 	late                    LateTracker                         // has a single period
 	results                 sync.Map                            // maps routing.LocationName to *Results
 	apis                    atomic.Pointer[map[string]*Results] // see CountAPIs
-	paths, prefixes         pathSet
+	prefixes                prefixSet
 	marked                  atomic.Pointer[time.Time] // see MarkOpen
 }
 

@@ -12,6 +12,7 @@ import (
 	"meridian/gateway/wire/grpcwire"
 	"meridian/internal/success"
 	"meridian/routing"
+	"meridian/routing/outlier"
 )
 
 // patience is how long a client must have waited for its departure to count against the service.
@@ -19,33 +20,47 @@ const patience = time.Second
 
 // Results counts how the requests of one profile that one location handled have ended.
 type Results struct {
-	succeeded, failed, rejected, doubtful atomic.Uint64
-	limited, relayed, moved               atomic.Uint64 // see Details
-	lastError                             atomic.Int64
-	clients                               atomic.Uint64
-	carriedOver, redirected, rescued      atomic.Uint64 // see FreshCounts
+	succeeded, redirected, carriedOver, rescued atomic.Uint64                  // see FreshCounts
+	bad                                         [outlier.OneURL + 1]badResults // by confinement
+	limited, relayed, moved                     atomic.Uint64                  // see Details
+	lastError                                   atomic.Int64
+	clients                                     atomic.Uint64
 }
 
-// Counts returns the cumulative counts.
+type badResults struct{ failed, rejected, doubtful atomic.Uint64 }
+
+func (b *badResults) counts() success.Counts {
+	return success.Counts{Failed: b.failed.Load(), Rejected: b.rejected.Load(), Doubtful: b.doubtful.Load()}
+}
+
+// Counts returns the cumulative counts for alerts. The bad results of one client are left out, and those of
+// one URL are doubtful.
 func (r *Results) Counts() success.Counts {
-	return r.counts().Plus(success.Counts{Succeeded: r.carriedOver.Load() + r.redirected.Load(), Failed: r.rescued.Load()})
+	return r.unconfined().Plus(success.Counts{Doubtful: r.bad[outlier.OneURL].counts().Total()})
 }
 
-// FreshCounts returns the counts by which a move is judged. They leave out the requests that were open at a
+// TrialCounts is like Counts, but a plan can be to blame for the bad results of one URL.
+func (r *Results) TrialCounts() success.Counts {
+	return r.unconfined().Plus(r.bad[outlier.OneURL].counts())
+}
+
+func (r *Results) unconfined() success.Counts {
+	succeeded := r.succeeded.Load() + r.redirected.Load() + r.carriedOver.Load()
+	return r.bad[outlier.NotConfined].counts().Plus(success.Counts{Succeeded: succeeded, Failed: r.rescued.Load()})
+}
+
+// FreshCounts returns the counts by which a drill is judged. They leave out the successes that were open at a
 // call of MarkOpen, and the failures that a second attempt has hidden. Temporary redirects are doubtful, because
-// they may lead to a sign-in or maintenance page.
+// they may lead to a sign-in or maintenance page. One client's results count, because it may be the only one to move.
 func (r *Results) FreshCounts() success.Counts {
-	return r.counts().Plus(success.Counts{Doubtful: r.redirected.Load()})
+	client := r.bad[outlier.OneClient].counts()
+	return r.bad[outlier.NotConfined].counts().Plus(r.bad[outlier.OneURL].counts()).Plus(success.Counts{
+		Succeeded: r.succeeded.Load(), Failed: client.Failed, Doubtful: r.redirected.Load() + client.Total() - client.Failed,
+	})
 }
 
 // Redirects returns the number of temporary redirects.
 func (r *Results) Redirects() uint64 { return r.redirected.Load() }
-
-func (r *Results) counts() success.Counts {
-	return success.Counts{
-		Succeeded: r.succeeded.Load(), Failed: r.failed.Load(), Rejected: r.rejected.Load(), Doubtful: r.doubtful.Load(),
-	}
-}
 
 // Details holds the cumulative counts that the trial of a plan needs beyond Counts.
 type Details struct {
@@ -99,18 +114,19 @@ func (p *Profile) resultsIn(at routing.LocationName) *Results {
 }
 
 // HandshakeFailed counts a TLS handshake that failed at a gateway in a location.
-func (p *Profile) HandshakeFailed(at routing.LocationName) { p.resultsIn(at).rejected.Add(1) }
+func (p *Profile) HandshakeFailed(at routing.LocationName) {
+	p.resultsIn(at).bad[outlier.NotConfined].rejected.Add(1)
+}
 
 // CountResult counts the result of a finished request, which may have come from a peer.
 func (p *Profile) CountResult(r *Request, path string, client netip.Addr) {
-	if r.succeeded() {
-		p.paths.add(path)
-		p.prefixes.add(firstSegment(path))
+	if r.Result == outlier.Succeeded || r.Result == outlier.Redirected {
+		p.prefixes.add(path)
 	}
 	if api := p.API(r.MatchedAPI); api != nil {
 		p.countIn(api, r, path, client)
 	}
-	if r.Outcome != OutcomeRelayed && r.Status != http.StatusNotImplemented {
+	if r.Outcome != OutcomeRelayed {
 		p.countIn(p.resultsIn(r.HandledIn), r, path, client)
 	}
 }
@@ -125,53 +141,45 @@ func (p *Profile) CountRescued(at routing.LocationName, api string, status int) 
 	}
 }
 
-func (r *Request) succeeded() bool {
-	return r.Status > 0 && r.Status < http.StatusBadRequest && !r.Failed
-}
-
 func (p *Profile) countIn(in *Results, r *Request, path string, client netip.Addr) {
-	if r.Status >= http.StatusBadRequest {
+	if r.Status >= http.StatusBadRequest && r.Confined != outlier.OneClient {
 		in.lastError.Store(int64(r.Status))
 	}
-	switch {
+	leftStream := r.Status == grpcwire.Cancelled.HTTPStatus() && r.Sent > 0 // the normal way to end a gRPC stream
+	switch bad := &in.bad[r.Confined]; {
 	case r.Outcome == OutcomeRelayed:
 		in.relayed.Add(1)
-	case r.succeeded():
+	case r.Result == outlier.Succeeded, r.Result == outlier.Redirected, leftStream && r.Result != outlier.Failed:
 		p.countSuccess(in, r)
-	case r.Failed:
-		in.failed.Add(1)
-	case r.Status == 0, r.Status == grpcwire.Cancelled.HTTPStatus():
-		if r.Sent > 0 { // cancelling is the normal way to leave a gRPC stream
-			p.countSuccess(in, r)
-		} else if r.Took >= patience {
-			in.rejected.Add(1)
-		}
-	default:
+	case r.Result == outlier.Failed:
+		bad.failed.Add(1)
+	case r.Result == outlier.Cancelled && r.Took >= patience:
+		bad.rejected.Add(1)
+	case r.Result == outlier.Rejected:
 		p.countRejection(in, r, path, client)
 	}
 }
 
 func (p *Profile) countRejection(in *Results, r *Request, path string, client netip.Addr) {
-	if r.Limited {
-		in.limited.Add(1)
-	}
-	missing := r.Status == http.StatusNotFound || r.Status == http.StatusMethodNotAllowed
-	switch {
-	case r.Limited, missing && !p.paths.has(path): // scanners also try /api/.env
-		in.doubtful.Add(1)
-	case p.prefixes.has(firstSegment(path)):
-		in.rejected.Add(1)
-		in.clients.Or(1 << (hashClient(client) % 64))
-	case !p.prefixes.used.Load(): // a standby has seen no path succeed
-		in.rejected.Add(1)
+	switch bad := &in.bad[r.Confined]; {
+	case r.Limited:
+		if bad.doubtful.Add(1); r.Confined != outlier.OneClient {
+			in.limited.Add(1)
+		}
+	case p.prefixes.has(path):
+		if bad.rejected.Add(1); r.Confined == outlier.NotConfined {
+			in.clients.Or(1 << (hashClient(client) % 64))
+		}
+	case p.prefixes.used.Load() == 0 && r.Status != http.StatusNotFound && r.Status != http.StatusMethodNotAllowed:
+		bad.rejected.Add(1) // a standby has seen no path succeed
 	default:
-		in.doubtful.Add(1)
+		bad.doubtful.Add(1)
 	}
 }
 
 // HasServed reports whether a request below a path prefix has probably succeeded.
 func (p *Profile) HasServed(prefix string) bool {
-	return firstSegment(prefix) == "" || p.prefixes.has(firstSegment(prefix))
+	return firstSegment(prefix) == "" || p.prefixes.has(prefix)
 }
 
 // MarkOpen sets apart the requests and streams that are open now, because they say nothing about a change.
@@ -184,60 +192,56 @@ func (p *Profile) countSuccess(in *Results, r *Request) {
 	switch at := p.marked.Load(); {
 	case at != nil && r.Took > time.Second && r.Took > time.Since(*at):
 		in.carriedOver.Add(1)
-	case r.Status == http.StatusFound, r.Status == http.StatusSeeOther, r.Status == http.StatusTemporaryRedirect:
+	case r.Result == outlier.Redirected:
 		in.redirected.Add(1)
 	default:
 		in.succeeded.Add(1)
 	}
 }
 
-// pathSet remembers roughly which paths have succeeded. A new path can replace an older one.
-type pathSet struct {
+// prefixSet remembers roughly the first segments of the paths that have succeeded. A new one can replace an older one.
+type prefixSet struct {
 	hashes [128]atomic.Uint32
-	used   atomic.Bool
+	used   atomic.Int32
 }
 
-func (s *pathSet) add(path string) {
-	h := hashPath(path)
-	if slot := &s.hashes[h%uint32(len(s.hashes))]; slot.Load() != h {
-		slot.Store(h)
-		s.used.Store(true)
+func (s *prefixSet) add(path string) {
+	if slot, h := s.slot(path); slot.Load() != h && slot.Swap(h) == 0 {
+		s.used.Add(1)
 	}
 }
 
-func (s *pathSet) has(path string) bool {
-	h := hashPath(path)
-	return s.hashes[h%uint32(len(s.hashes))].Load() == h
+// has is true for all paths once half of the slots are used, because the first segments are then IDs or titles.
+func (s *prefixSet) has(path string) bool {
+	slot, h := s.slot(path)
+	return slot.Load() == h || 2*int(s.used.Load()) >= len(s.hashes)
 }
 
-// The parameters of the FNV-1a hash.
-const fnvOffset, fnvPrime uint32 = 2166136261, 16777619
+// slot hashes the first segment of a path with FNV-1a. It leaves out digits, which are often IDs or versions.
+func (s *prefixSet) slot(path string) (*atomic.Uint32, uint32) {
+	h := uint32(2166136261)
+	for _, c := range []byte(firstSegment(path)) {
+		if c < '0' || c > '9' {
+			h = (h ^ uint32(c)) * 16777619
+		}
+	}
+	return &s.hashes[h%uint32(len(s.hashes))], h
+}
 
 func firstSegment(path string) string {
 	segment, _, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
 	return segment
 }
 
-// hashPath hashes a path without its digits, which are often IDs.
-func hashPath(path string) uint32 {
-	h := fnvOffset
-	for i := range len(path) {
-		if c := path[i]; c < '0' || c > '9' {
-			h = (h ^ uint32(c)) * fnvPrime
-		}
-	}
-	return h
-}
-
 // hashClient hashes an IPv4 address or an IPv6 /64.
-func hashClient(client netip.Addr) uint32 {
-	h, b := fnvOffset, client.As16()
+func hashClient(client netip.Addr) (h uint32) {
+	b := client.As16()
 	significant := b[:8]
 	if client.Unmap().Is4() {
 		significant = b[12:]
 	}
 	for _, c := range significant {
-		h = (h ^ uint32(c)) * fnvPrime
+		h = 31*h + uint32(c)
 	}
 	return h
 }

@@ -5,11 +5,12 @@ type Counts struct {
 	Succeeded uint64 `json:"s,omitempty"`
 	// Failed counts server errors and interrupted responses.
 	Failed uint64 `json:"f,omitempty"`
-	// Rejected counts 4xx responses for paths that have succeeded before, failed TLS handshakes, and
-	// requests whose clients gave up waiting.
+	// Rejected counts 4xx responses below a path prefix that has succeeded before, failed TLS handshakes,
+	// and requests whose clients gave up waiting.
 	Rejected uint64 `json:"r,omitempty"`
 	// Doubtful counts the rejections that also occur in a healthy service: those for other paths, as
-	// scanners get them, and those of the gateway's own rate limits and quotas.
+	// scanners get them, and those of the gateway's own rate limits and quotas. For an Alarm, it also
+	// counts the bad results that are confined to one URL.
 	Doubtful uint64 `json:"d,omitempty"`
 }
 

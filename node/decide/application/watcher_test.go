@@ -18,6 +18,7 @@ import (
 	"meridian/node/nodetest"
 	"meridian/node/state/snapshot"
 	"meridian/routing"
+	"meridian/routing/outlier"
 )
 
 const document = nodetest.Header + `
@@ -104,6 +105,9 @@ func (f *fleet) send(flows ...flow) {
 			i, client := f.IntN(len(f.nodes)), netip.AddrFrom4([4]byte{10, 0, 0, byte(f.IntN(w.clients + 1))})
 			r := stats.Request{
 				Status: w.status, Failed: w.status >= 500, Limited: w.limited, HandledIn: f.nodes[i].Place, Took: 2 * time.Second,
+			}
+			if r.Result = outlier.ResultOf(w.status); w.status == 0 {
+				r.Result = outlier.Cancelled
 			}
 			if w.cached {
 				r.HandledIn = ""

@@ -12,6 +12,7 @@ import (
 	"meridian/internal/testing/clocktest"
 	"meridian/node/nodetest"
 	"meridian/node/state/snapshot"
+	"meridian/routing/outlier"
 )
 
 const shopInBoth = `profiles:
@@ -32,6 +33,7 @@ func TestRelapseAbortsADrill(t *testing.T) {
 		id := strings.TrimPrefix(change.Object, "drill/")
 		n.findLocking(id).spec.Context.DNSOnly = false // the fixture registers no gateway
 		serve := func(r stats.Request, want string) {
+			r.Result = outlier.ResultOf(r.Status)
 			for range 12 {
 				for range 10 {
 					n.counters.Profile("shop").CountResult(&r, "/", netip.Addr{})

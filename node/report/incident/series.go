@@ -206,10 +206,10 @@ func latencyBounds(columns map[string][]float64) (out []int) {
 // nodeLog converts the series to the log that a drill would have recorded.
 func (s *series) nodeLog() drill.NodeLog {
 	l := drill.NodeLog{Node: s.node, Location: s.header.Location, Samples: make([]drill.Sample, s.steps()+1)}
-	begun, ended, errors, left := s.cumulative(started), s.cumulative(requests), s.cumulative(failed), s.cumulative(abandoned)
+	begun, ended, errors := s.cumulative(started), s.cumulative(requests), s.cumulative(failed)
 	for i := range l.Samples {
 		l.Samples[i] = drill.Sample{
-			At: s.From + drill.Stamp(i)*s.step, Started: begun[i], Arrivals: ended[i], Errors: errors[i], Abandoned: left[i],
+			At: s.From + drill.Stamp(i)*s.step, Started: begun[i], Arrivals: ended[i], Errors: errors[i],
 			Answers: map[routing.LocationName]uint64{},
 		}
 	}

@@ -50,10 +50,10 @@ func (c *Canary) read(s subject) reading {
 	if s.API == "" {
 		r.open, r.relayed = g.InFlight(), g.Stats().ProfileCounts(s.Profile, false).Relayed
 		for _, results := range g.Stats().Results(s.Profile) {
-			r.add(results.Counts(), results.Details())
+			r.add(results.TrialCounts(), results.Details())
 		}
 	} else if results := g.Stats().Profile(s.Profile).API(s.API); results != nil {
-		r.add(results.Counts(), results.Details())
+		r.add(results.TrialCounts(), results.Details())
 	}
 	return r
 }
