@@ -86,7 +86,11 @@ func (r *Recorder) addRow(s *Spec, name routing.ProfileName, now time.Time, read
 	}
 	rows := r.log.Results[name]
 	if len(rows) == 0 {
-		rows = []resultRow{{colTime: uint64(r.stamp(now.Add(-sampleStep)))}}
+		since := r.stamp(now.Add(-sampleStep))
+		if now.After(r.started) { // requests during the drill must not become its baseline
+			since = max(since, r.origin)
+		}
+		rows = []resultRow{{colTime: uint64(since)}}
 	}
 	row := rows[len(rows)-1]
 	for i, last := range r.lastRows[name] {

@@ -94,7 +94,7 @@ func (s *serviceTraffic) between(from, to Stamp) (out results) {
 
 // load computes the baseline and the points, which are closest at both ends of the drill.
 func (s *serviceTraffic) load() {
-	start := min(s.From, max(s.From-rateBaseline, s.timeline.PreviousEnd))
+	start := min(s.From, max(s.From-rateBaseline, s.timeline.PreviousEnd+oneSecond)) // clear of its last sample
 	for s.From-start > minBaseline && s.between(start, start+oneSecond)[colArrivals] == 0 {
 		start += oneSecond // test traffic often begins just before a drill
 	}
