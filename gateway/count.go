@@ -117,6 +117,8 @@ func (x *exchange) classify(r *stats.Request) outlier.Result {
 		return outlier.Cancelled
 	case r.Failed:
 		return outlier.Failed
+	case r.Status == grpcwire.Cancelled.HTTPStatus() && r.Sent > 0: // the normal way to leave a gRPC stream
+		return outlier.Succeeded
 	}
 	return result
 }

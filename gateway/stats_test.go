@@ -45,7 +45,7 @@ func TestClientCounts(t *testing.T) {
 	}
 	eventually(t, "each gateway has counted its own clients", func() bool {
 		r, s := relaying.Counts(), serving.Counts()
-		return r.Clients == stats.ClientCounts{Requests: 3} && r.Outcomes[stats.OutcomeRelayed].Errors == 1 &&
-			s.Clients == stats.ClientCounts{Requests: 3, Refused: 1}
+		return r.Clients == stats.ClientCounts{Requests: 3, Rejected: 2} && r.Outcomes[stats.OutcomeRelayed].Errors == 1 &&
+			s.Clients == stats.ClientCounts{Requests: 3, Rejected: 2, Refused: 1}
 	})
 }

@@ -13,19 +13,19 @@ const waitMemory = 10 * time.Minute
 // Stalls tells a stalled request from a long poll or a slow page, by the earlier responses for the same
 // outlier.RouteOf. It is safe for concurrent use, and its zero value is ready to use.
 type Stalls struct {
-	// promptFrom holds the Unix time from which a wait is unusual, or 0 if no response was prompt yet.
-	promptFrom [251]atomic.Int64
-	rescuedAt atomic.Pointer[time.Time]
+	// promptFrom holds the time from which a wait is unusual, or nil if no response was prompt yet.
+	promptFrom [251]atomic.Pointer[time.Time]
+	rescuedAt  atomic.Pointer[time.Time]
 }
 
-func (s *Stalls) of(route uint64) *atomic.Int64 {
+func (s *Stalls) of(route uint64) *atomic.Pointer[time.Time] {
 	return &s.promptFrom[route%uint64(len(s.promptFrom))]
 }
 
 // Responded records a prompt success.
 func (s *Stalls) Responded(route uint64) {
-	if from := s.of(route); from.Load() == 0 {
-		from.CompareAndSwap(0, 1)
+	if from := s.of(route); from.Load() == nil {
+		from.CompareAndSwap(nil, &time.Time{})
 	}
 }
 
@@ -35,7 +35,7 @@ func (s *Stalls) Rescued(now time.Time) { s.rescuedAt.Store(&now) }
 // Waited records a long wait. It was harmless unless another request had to be rescued meanwhile.
 func (s *Stalls) Waited(route uint64, start, now time.Time) {
 	if at := s.rescuedAt.Load(); at == nil || at.Before(start) {
-		s.of(route).Store(now.Add(waitMemory).Unix())
+		s.of(route).Store(new(now.Add(waitMemory)))
 	}
 }
 
@@ -43,5 +43,5 @@ func (s *Stalls) Waited(route uint64, start, now time.Time) {
 func (s *Stalls) IsUnusual(r *http.Request, route uint64, now time.Time) bool {
 	asksToWait := strings.Contains(r.Header.Get("Accept"), "stream") || strings.Contains(r.Header.Get("Prefer"), "wait")
 	from := s.of(route).Load()
-	return !asksToWait && from != 0 && from <= now.Unix()
+	return !asksToWait && from != nil && !now.Before(*from)
 }

@@ -59,7 +59,7 @@ type outcomeStats struct {
 	latency                   atomicHistogram
 }
 
-type clientStats struct{ requests, refused, abandoned atomic.Uint64 }
+type clientStats struct{ requests, rejected, refused, abandoned atomic.Uint64 }
 
 func (s *clientStats) count(r *Request) {
 	if r.FromPeer {
@@ -68,7 +68,8 @@ func (s *clientStats) count(r *Request) {
 	s.requests.Add(1)
 	cancelled := r.Status == grpcwire.Cancelled.HTTPStatus()
 	switch {
-	case r.Status/100 == 4 && !cancelled: // the client got a regular response
+	case r.Status/100 == 4 && !cancelled:
+		s.rejected.Add(1)
 	case r.Outcome == OutcomeRefused:
 		s.refused.Add(1)
 	case r.Aborted, cancelled:
@@ -77,7 +78,7 @@ func (s *clientStats) count(r *Request) {
 }
 
 func (s *clientStats) snapshot() ClientCounts {
-	return ClientCounts{Refused: s.refused.Load(), Abandoned: s.abandoned.Load(), Requests: s.requests.Load()}
+	return ClientCounts{Rejected: s.rejected.Load(), Refused: s.refused.Load(), Abandoned: s.abandoned.Load(), Requests: s.requests.Load()}
 }
 
 // New returns a Recorder whose counters are zero.

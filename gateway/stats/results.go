@@ -9,7 +9,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"meridian/gateway/wire/grpcwire"
 	"meridian/internal/success"
 	"meridian/routing"
 	"meridian/routing/outlier"
@@ -145,11 +144,10 @@ func (p *Profile) countIn(in *Results, r *Request, path string, client netip.Add
 	if r.Status >= http.StatusBadRequest && r.Confined != outlier.OneClient {
 		in.lastError.Store(int64(r.Status))
 	}
-	leftStream := r.Status == grpcwire.Cancelled.HTTPStatus() && r.Sent > 0 // the normal way to end a gRPC stream
 	switch bad := &in.bad[r.Confined]; {
 	case r.Outcome == OutcomeRelayed:
 		in.relayed.Add(1)
-	case r.Result == outlier.Succeeded, r.Result == outlier.Redirected, leftStream && r.Result != outlier.Failed:
+	case r.Result == outlier.Succeeded, r.Result == outlier.Redirected:
 		p.countSuccess(in, r)
 	case r.Result == outlier.Failed:
 		bad.failed.Add(1)

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"meridian/internal/success"
 	"meridian/internal/testing/longtest"
 	"meridian/routing"
 )
@@ -30,22 +29,12 @@ func (c *trafficCase) timeline(t *testing.T, random *rand.Rand) *Timeline {
 	tl := NewTimeline(Spec{ID: "d", Location: "west", Mode: Drain, For: time.Minute, Reason: "r", Hypothesis: Hypothesis{MaxErrors: new(uint64)}})
 	for i, location := range []routing.LocationName{"west", "east", "north"}[:len(c.before)] {
 		r := NewRecorder("d", string(location), location, nil, worldZero)
-		r.BeginResults(&tl.Spec, nil, nil)
-		var sum, local rates
+		var sum rates
 		for s := 0; s <= c.baseline+c.length; s++ {
 			now := worldZero.Add(time.Duration(s) * time.Second)
-			bad := uint64(sum.rejected) + uint64(sum.abandoned)
-			counts := Counts{Arrivals: uint64(sum.good) + bad, Latency: bucketsOf(latencyBounds(), nil)}
-			if s <= c.baseline && i == 0 {
-				local = sum
-			}
-			counts.Answers = map[routing.LocationName]uint64{location: uint64(s)}
-			counts.Results = map[routing.LocationName]success.Counts{
-				"west": {Succeeded: uint64(local.good)}, "east": {Succeeded: uint64(sum.good) - uint64(local.good), Rejected: bad},
-			}
+			counts := Counts{Rejected: uint64(sum.rejected), Abandoned: uint64(sum.abandoned), Latency: bucketsOf(latencyBounds(), nil)}
+			counts.Arrivals = uint64(sum.good) + counts.Rejected + counts.Abandoned
 			r.Sample(now, counts)
-			r.SampleResults(&tl.Spec, now, map[routing.ProfileName]Counts{"shop": counts})
-			r.SetProfiles([]ProfileResult{{Profile: "shop", Result: Moved}})
 			if kind, ok := map[int]Kind{c.baseline: Applied, c.baseline + c.length: Lifted}[s]; ok {
 				r.Mark(now, Mark{Kind: kind}, counts)
 			}
@@ -83,14 +72,15 @@ func TestComparison(t *testing.T) {
 	longtest.MarkUnlessRace(t)
 	type at = []rates
 	for _, c := range []trafficCase{
-		{"one request before, then all rejected", 4, 12, at{{.25, 0, 0}, {}}, at{{0, 1.7, 0}, {}}, 0, whyRejected},
-		{"no baseline, then all rejected", 0, 12, at{{}, {}}, at{{}, {0, 2, 0}}, 0, whyRejected},
-		{"one API of five is rejected", 60, 60, at{{50, 1, 0}, {50, 1, 0}}, at{{}, {90, 12, 0}}, 0, whyRejected},
-		{"small region moves and is rejected", 300, 60, at{{10, 0, 0}, {1000, 30, 0}}, at{{}, {1000, 40, 0}}, 0, whyRejected},
-		{"small standby rejects", 300, 60, at{{2, 0, 0}, {}, {5000, 500, 0}}, at{{}, {0, 2, 0}, {5000, 500, 0}}, .2, whyRejected},
-		{"clients time out", 30, 30, at{{20, 0, .2}, {20, 0, .2}}, at{{}, {20, 0, 20}}, 0, whyRejected},
-		{"all clients vanish", 10, 12, at{{20, 0, 0}, {}}, at{{}, {}}, 0, whyVanished},
-		{"small region vanishes", 300, 60, at{{80, 0, 0}, {1000, 0, 0}}, at{{}, {1000, 0, 0}}, 0, whyVanished},
+		{"one request before, then all rejected", 4, 12, at{{.25, 0, 0}, {}}, at{{0, 1.7, 0}, {}}, 0, "were rejected"},
+		{"no baseline, then all rejected", 0, 12, at{{}, {}}, at{{}, {0, 2, 0}}, 0, "were rejected"},
+		{"one API of five is rejected", 30, 30, at{{50, 1, 0}, {50, 1, 0}}, at{{}, {90, 12, 0}}, 0, "were rejected"},
+		{"small region is relayed and rejected", 300, 60, at{{2, 0, 0}, {5000, 500, 0}}, at{{0, 2, 0}, {5000, 500, 0}}, .2, "in west were rejected"},
+		{"small region moves and is rejected", 300, 60, at{{10, 0, 0}, {1000, 30, 0}}, at{{}, {1000, 40, 0}}, 0, "were rejected"},
+		{"small standby rejects", 300, 60, at{{2, 0, 0}, {}, {5000, 500, 0}}, at{{}, {0, 2, 0}, {5000, 500, 0}}, .2, "in east were rejected"},
+		{"clients time out", 30, 30, at{{20, 0, .2}, {20, 0, .2}}, at{{}, {20, 0, 20}}, 0, "abandoned"},
+		{"all clients vanish", 10, 12, at{{20, 0, 0}, {}}, at{{}, {}}, 0, "0 requests arrived"},
+		{"small region vanishes", 300, 60, at{{80, 0, 0}, {1000, 0, 0}}, at{{}, {1000, 0, 0}}, 0, "requests arrived"},
 
 		{"background moves with its clients", 300, 60, at{{20, 20, 2}, {20, 0, 0}}, at{{}, {40, 20, 2}}, 0, ""},
 		{"scanners stay behind", 300, 60, at{{100, 5, 0}, {100, 5, 0}}, at{{0, 5, 0}, {200, 5, 0}}, 0, ""},
@@ -130,8 +120,10 @@ func TestComparisonLimits(t *testing.T) {
 		want    Verdict
 	}{
 		{"idle", idle, func(*Timeline) {}, NotMeasurable},
+		{"logs of an earlier release", vanishing, func(tl *Timeline) { tl.Nodes[0].HasRejections, tl.Nodes[1].HasRejections = false, false }, Met},
+		{"another location runs an earlier release", vanishing, func(tl *Timeline) { tl.Nodes[0].HasRejections = false }, NotMet},
 		{"a log is missing", vanishing, func(tl *Timeline) { tl.Missing = []string{"north"} }, NotMeasurable},
-		{"no hypothesis", vanishing, func(tl *Timeline) { tl.Spec.Hypothesis = Hypothesis{} }, NotMet},
+		{"no hypothesis", vanishing, func(tl *Timeline) { tl.Spec.Hypothesis = Hypothesis{} }, NoHypothesis},
 		{"clients move to other servers", vanishing, func(tl *Timeline) {
 			samples := tl.Nodes[0].Samples
 			samples[len(samples)-1].Answers = map[routing.LocationName]uint64{"north": 9}

@@ -66,7 +66,7 @@ func (r *Report) document() document {
 	}
 	if !r.Spec.Context.DNSOnly {
 		d.Sections = append(d.Sections, arrivalsSection(r.Arrivals, marks),
-			r.lateSection(), r.failuresSection(), latencySection(r.Latency))
+			r.lateSection(), r.failuresSection(), r.comparisonSection(), latencySection(r.Latency))
 	}
 	d.Sections = append(d.Sections, eventsSection("Events", r.Events, r.Decided.At), r.notesSection())
 	d.Sections = slices.DeleteFunc(d.Sections, func(s section) bool { return s.Title == "" })

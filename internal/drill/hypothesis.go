@@ -69,6 +69,12 @@ func evaluateHypothesis(r *Report) (Verdict, []Clause) {
 	if len(list) == 0 {
 		return NoHypothesis, nil
 	}
+	if worse := r.Regressions(); len(worse) > 0 { // every hypothesis implicitly claims that there is no regression
+		list = append(list, Clause{
+			Measure: "Regressions",
+			Claim:   "clients are served as well as before the drill", Verdict: NotMet, Measured: strings.Join(worse, "; "), How: comparisonMethod,
+		})
+	}
 	if c, violated := stayedClause(r); violated {
 		list = append(list, c)
 	}

@@ -266,7 +266,7 @@ func (r *Recording) bursts(in routing.LocationName, within Period) (out Periods)
 		g, usual := traffic{logs: []*NodeLog{l}}, l.medianFailureRate()
 		normal := func(p Period) bool {
 			tolerated := min(success.MinRise, share+3*usual)
-			return g.count(failedRequests, p.From, p.To) <= tolerated*g.count(totalRequests, p.From, p.To)
+			return g.count(failedRequests, p.From, p.To) <= tolerated*g.count(TotalRequests, p.From, p.To)
 		}
 		var steps Periods
 		for _, s := range l.Samples {

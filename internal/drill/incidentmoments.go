@@ -172,19 +172,19 @@ func (in *Incident) timeMove(counts *Recording, losses []attributedLoss) {
 		return
 	}
 	own, all := counts.gateways(in.Locations...), counts.gateways()
-	before := own.count(totalRequests, in.From-rateBaseline, in.From)
+	before := own.count(TotalRequests, in.From-rateBaseline, in.From)
 	if before == 0 {
 		in.ClientsMoved = in.estimateMove(Stamp(counts.TTL.Milliseconds()))
 		return
 	}
 	in.ClientsMoved = Moment{How: "requests kept arriving there; gateways may have relayed them, or only some profiles moved"}
-	total, window := all.count(totalRequests, in.From-rateBaseline, in.From), 5*counts.Step
+	total, window := all.count(TotalRequests, in.From-rateBaseline, in.From), 5*counts.Step
 	// Requests also stop arriving at a location that is cut off, so they must have appeared elsewhere.
-	expected := (1 - stragglers*before/total) * all.count(totalRequests, in.From-2*window, in.From) / 2
+	expected := (1 - stragglers*before/total) * all.count(TotalRequests, in.From-2*window, in.From) / 2
 	expiry := in.FirstChanged.At + Stamp(counts.TTL.Milliseconds())
 	for at := max(in.From, in.FirstChanged.At); at < min(in.To, counts.To); at += counts.Step {
-		n := all.count(totalRequests, at, at+window)
-		if n >= minChange && (n >= expected || at >= expiry) && own.count(totalRequests, at, at+window) <= stragglers*before/total*n {
+		n := all.count(TotalRequests, at, at+window)
+		if n >= minChange && (n >= expected || at >= expiry) && own.count(TotalRequests, at, at+window) <= stragglers*before/total*n {
 			in.ClientsMoved = in.moment(at, nil, "when the location's share of the requests had fallen by "+percent(1-stragglers), "")
 			return
 		}

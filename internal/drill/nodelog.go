@@ -17,13 +17,15 @@ import (
 type Sample struct {
 	At Stamp `json:"at"`
 	// Pinned is true if the sample was taken at a drill event. Downsampling keeps pinned samples.
-	Pinned   bool                            `json:"pinned,omitempty"`
-	Answers  map[routing.LocationName]uint64 `json:"answers,omitempty"`
-	Arrivals uint64                          `json:"arrivals,omitempty"`
-	Served   uint64                          `json:"served,omitempty"`
-	Relayed  uint64                          `json:"relayed,omitempty"`
-	Refused  uint64                          `json:"refused,omitempty"`
-	Errors   uint64                          `json:"errors,omitempty"`
+	Pinned    bool                            `json:"pinned,omitempty"`
+	Answers   map[routing.LocationName]uint64 `json:"answers,omitempty"`
+	Arrivals  uint64                          `json:"arrivals,omitempty"`
+	Served    uint64                          `json:"served,omitempty"`
+	Relayed   uint64                          `json:"relayed,omitempty"`
+	Refused   uint64                          `json:"refused,omitempty"`
+	Errors    uint64                          `json:"errors,omitempty"`
+	Rejected  uint64                          `json:"rejected,omitempty"`
+	Abandoned uint64                          `json:"abandoned,omitempty"`
 	// Late and Latency hold histogram bucket counts. The bucket bounds are in NodeLog.LateBounds
 	// and NodeLog.LatencyBounds.
 	Late    []uint64 `json:"late,omitempty"`
@@ -59,6 +61,10 @@ type NodeLog struct {
 	Uncertainty int64 `json:"doubtMillis,omitempty"`
 
 	Profiles []ProfileResult `json:"profiles,omitempty"`
+
+	// HasRejections is false in logs of releases that did not count rejected and abandoned
+	// requests.
+	HasRejections bool `json:"hasRejections,omitempty"`
 
 	// Results has the counts of each drilled service, from a minute before the drill until its end.
 	Results map[routing.ProfileName][]resultRow `json:"results,omitempty"`
@@ -141,7 +147,7 @@ func (s Sample) atLeast(before Sample) bool {
 }
 
 func (s Sample) scalars() []uint64 {
-	return []uint64{s.Arrivals, s.Served, s.Relayed, s.Refused, s.Errors}
+	return []uint64{s.Arrivals, s.Served, s.Relayed, s.Refused, s.Errors, s.Rejected, s.Abandoned}
 }
 
 func grewAnswers(now, before map[routing.LocationName]uint64) bool {
@@ -229,7 +235,7 @@ func (l NodeLog) between(from, to Stamp) Sample {
 func (s Sample) minus(o Sample) Sample {
 	out := Sample{
 		At: s.At, Arrivals: s.Arrivals - o.Arrivals, Served: s.Served - o.Served, Relayed: s.Relayed - o.Relayed,
-		Refused: s.Refused - o.Refused, Errors: s.Errors - o.Errors,
+		Refused: s.Refused - o.Refused, Errors: s.Errors - o.Errors, Rejected: s.Rejected - o.Rejected, Abandoned: s.Abandoned - o.Abandoned,
 		Late: minus(s.Late, o.Late), Latency: minus(s.Latency, o.Latency),
 	}
 	out.Answers = make(map[routing.LocationName]uint64, len(s.Answers))

@@ -41,7 +41,7 @@ type Recorder struct {
 // NewRecorder starts the log of a drill on a node. before holds the node's counters from the
 // minutes before the drill, which become the first samples. It may be nil.
 func NewRecorder(drill, node string, location routing.LocationName, before *Baseline, now time.Time) *Recorder {
-	r := &Recorder{log: NodeLog{Drill: drill, Node: node, Location: location, StepMillis: sampleStep.Milliseconds()}}
+	r := &Recorder{log: NodeLog{Drill: drill, Node: node, Location: location, StepMillis: sampleStep.Milliseconds(), HasRejections: true}}
 	r.started, r.origin, r.lastRows = now, StampOf(now), map[routing.ProfileName]resultRow{}
 	for _, k := range before.readings() {
 		r.sample(r.stamp(k.at), k.counts, false)
@@ -245,6 +245,11 @@ type Counts struct {
 	Refused uint64
 	// Errors counts the served or relayed requests whose client got a 5xx or no response.
 	Errors uint64
+	// Rejected counts the requests that got a 4xx or its gRPC equivalent from a gateway or backend.
+	// Like Abandoned, it counts a relayed request at the gateway to which the client sent it.
+	Rejected uint64
+	// Abandoned counts the requests whose client disconnected before the end of the response.
+	Abandoned uint64
 	// Late records how many seconds after the location was disabled each further request arrived.
 	Late Histogram
 	// Latency records the durations of served and relayed requests, in seconds.
@@ -308,6 +313,8 @@ func (t *accumulator) addCounters(c Counts) {
 	t.sum.Relayed += increase(l.Relayed, c.Relayed)
 	t.sum.Refused += increase(l.Refused, c.Refused)
 	t.sum.Errors += increase(l.Errors, c.Errors)
+	t.sum.Rejected += increase(l.Rejected, c.Rejected)
+	t.sum.Abandoned += increase(l.Abandoned, c.Abandoned)
 	answers := maps.Clone(t.sum.Answers)
 	if answers == nil {
 		answers = map[routing.LocationName]uint64{}

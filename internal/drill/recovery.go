@@ -34,33 +34,13 @@ type Clients struct {
 	Recovered Moment  `json:"recovered,omitzero"`
 }
 
-// Comparison compares a request count of all services during the drill with the time before it.
-type Comparison struct {
-	Measure  string               `json:"measure"`            // rejected or total
-	Location routing.LocationName `json:"location,omitempty"` // only in reports of earlier releases
-	Requests uint64               `json:"requests"`
-	Counted  uint64               `json:"counted"`
-	Expected uint64               `json:"expected"`
-	Worse    bool                 `json:"worse"` // it is the reason why a service has not recovered
-}
-
-func compare(services []recovery, name string, column int, why string) Comparison {
-	c := Comparison{Measure: name}
-	for _, s := range services {
-		c.Requests, c.Worse = c.Requests+whole(s.counted[colArrivals]), c.Worse || s.why == why
-		c.Counted, c.Expected = c.Counted+whole(s.counted[column]), c.Expected+whole(s.expected[column])
-	}
-	return c
-}
-
 // recovery is the result of one service.
 type recovery struct {
 	service routing.ProfileName
 	verdict Verdict // empty if there was no traffic to judge
 	why     string
 	at      Stamp // the end of the last bad requests
-
-	counted, expected results // for the whole drill
+	stopped bool  // its clients moved, and later stopped sending
 }
 
 func (r recovery) String() string {
@@ -110,15 +90,14 @@ func (s *serviceTraffic) judge(counted bool) recovery {
 	if out.at, out.why = s.failure(); out.why != "" && out.why != whyLocal {
 		return out
 	}
-	if s.standbyRejects() {
-		out.at, out.why = s.To, whyRejected
-	} else if counted && s.vanished() && !s.arrived() {
+	missing, resolving := s.absence()
+	if counted && missing && resolving && !s.arrived() {
 		out.at, out.why = s.To, whyVanished
 	}
 	if out.why != "" {
 		return out
 	}
-	out.verdict = s.evidence(out.at, counted)
+	out.verdict, out.stopped = s.evidence(out.at, counted), missing && !resolving && s.arrived()
 	return out
 }
 
@@ -194,24 +173,10 @@ func (t *Timeline) recoveries() (out []recovery) {
 		s := serviceTraffic{Period: Period{all.from, all.to}, timeline: t, name: name, partial: partial, expiry: expiry}
 		s.load()
 		if s.usedLocation() || slices.ContainsFunc(drilled, func(p ProfileResult) bool { return p.Profile == name }) {
-			r := s.judge(counted)
-			r.counted = s.between(s.From, s.To)
-			r.expected[colRejected] = s.before[colRejected] * s.scale(r.counted)
-			r.expected[colArrivals] = s.before.rate(colArrivals) * r.counted[colTime]
-			out = append(out, r)
+			out = append(out, s.judge(counted))
 		}
 	}
 	return out
-}
-
-// sentToUncounted reports whether clients may have been sent to a location without Meridian's gateways.
-func (t *Timeline) sentToUncounted(all traffic) bool {
-	for name, answers := range t.sumBetween(all.from, all.to, answered) {
-		if answers > 0 && len(all.in(name).logs) == 0 {
-			return true
-		}
-	}
-	return len(all.in(t.Spec.Location).logs) == len(all.logs)
 }
 
 // Overdue describes a service whose clients should be served by now and are not, or returns "". last is the
@@ -230,7 +195,7 @@ func (t *Timeline) Overdue(cached time.Duration) (why string, last Stamp) {
 	return why, last
 }
 
-// judgeClients sets r.Clients and r.Comparisons, and corrects the results of the profiles.
+// judgeClients sets r.Clients, and corrects the results of the profiles.
 func (r *Report) judgeClients(t *Timeline, services []recovery) {
 	if !slices.ContainsFunc(t.Nodes, func(l NodeLog) bool { return l.HasResults }) {
 		return
@@ -248,13 +213,10 @@ func (r *Report) judgeClients(t *Timeline, services []recovery) {
 			r.Profiles[i].Result, r.Profiles[i].Why = NotRecovered, s.why
 		}
 	}
-	if all.count(totalRequests, all.from, all.to) > 0 {
+	if all.during(TotalRequests) > 0 {
 		by[NotMeasurable] = append(by[NotMeasurable], t.withoutResults()...)
 	}
 	r.Profiles, r.Clients = worstFirst(r.Profiles), r.worstOf(by, at)
-	r.Comparisons = []Comparison{
-		compare(services, "rejected", colRejected, whyRejected), compare(services, "total", colArrivals, whyVanished),
-	}
 }
 
 // worstOf combines the results of the services, which are given as texts.
@@ -275,19 +237,6 @@ func (r *Report) worstOf(by map[Verdict][]string, recovered Stamp) *Clients {
 }
 
 func (r *Report) clients() *Clients { return cmp.Or(r.Clients, &Clients{}) }
-
-// Regressions describes how clients were served worse than before the drill.
-func (r *Report) Regressions() (out []string) {
-	for _, c := range r.Clauses {
-		if c.Measure == "Regressions" { // in reports of earlier releases
-			out = append(out, c.Measured)
-		}
-	}
-	if c := r.clients(); c.Verdict == NotMet {
-		out = append(out, c.Why)
-	}
-	return out
-}
 
 // clientsClause is part of every hypothesis. A drill without one can fail by it, but cannot pass.
 func (r *Report) clientsClause(hypothesis bool) (c Clause, applies bool) {

@@ -117,10 +117,12 @@ func NewReport(t *Timeline) *Report {
 	r.Latency = t.phases(spans)
 	r.Detection = t.detection(r.Decided, spans)
 	r.Incomplete = t.incomplete(spans)
-	r.judgeClients(t, t.recoveries())
+	services := t.recoveries()
+	r.judgeClients(t, services)
+	r.Comparisons, r.Notes = t.comparisons(len(r.Incomplete) == 0, services)
 	r.Verdict, r.Clauses = evaluateHypothesis(r)
 	r.Events = t.events()
-	r.Notes = t.notes()
+	r.Notes = append(t.notes(), r.Notes...)
 	return r
 }
 

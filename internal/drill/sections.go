@@ -1,6 +1,7 @@
 package drill
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -24,6 +25,9 @@ func (r *Report) lead() []string {
 		out[3] = "Clients do not pass through Meridian, so their requests are not counted."
 	} else if len(r.Incomplete) > 0 {
 		out = slices.Insert(out, 3, "Some requests were not counted, so more may have failed than this report shows: "+strings.Join(r.Incomplete, "; ")+".")
+	}
+	if worse := r.Regressions(); len(worse) > 0 {
+		out = slices.Insert(out, 3, "Clients were affected: "+strings.Join(worse, "; ")+".")
 	}
 	if stayed := r.stayedText(); stayed != "" {
 		out = slices.Insert(out, 3, stayed+".")
@@ -193,6 +197,25 @@ func (r *Report) failuresSection() section {
 		s.Table.add("gateways", fmt.Sprint(f.Requests), fmt.Sprint(f.Errors), fmt.Sprint(f.Refused), fmt.Sprint(f.Failed()), rate(f.Failed(), f.Requests))
 	}
 	return s
+}
+
+const comparisonMethod = "counted by the gateways during the drill, and compared with up to 5 min before it"
+
+// comparisonSection returns the report section that compares the request counts during and before
+// the drill. The section is empty if nothing was compared.
+func (r *Report) comparisonSection() section {
+	if len(r.Comparisons) == 0 {
+		return section{}
+	}
+	t := &table{Caption: "Expected and counted requests", Head: []string{"Requests", "Location", "Expected", "Counted", "Clearly worse"}}
+	for _, c := range r.Comparisons {
+		worse := "no"
+		if c.Worse {
+			worse = "yes"
+		}
+		t.add(string(c.Measure), cmp.Or(c.Location.Label(), "all"), fmt.Sprint(c.Expected), fmt.Sprint(c.Counted), worse)
+	}
+	return section{Title: "Comparison with the time before the drill", Table: t, Text: []string{"Method: " + comparisonMethod + "."}}
 }
 
 func rate(n, of uint64) string {

@@ -2,9 +2,7 @@ package drill
 
 import (
 	"math"
-	"slices"
 
-	"meridian/internal/success"
 	"meridian/routing"
 )
 
@@ -22,8 +20,6 @@ const (
 	fewRequests = 3
 	// maxStragglers is the share of the drilled location's traffic that may ignore the TTL.
 	maxStragglers = 0.25
-	// minLoss is the share of the drilled location's traffic that must be missing for its clients to have vanished.
-	minLoss = 2.0 / 3
 	// inFlight is how long the drilled location's backends may take to finish earlier requests.
 	inFlight = 2 * oneSecond
 )
@@ -40,10 +36,6 @@ func (r results) minus(o results) results {
 
 func (r results) rate(column int) float64 { return r[column] / max(1, r[colTime]) }
 func (r results) successes() float64      { return r[colServed] + r[colLocal] + r[colCached] }
-
-func (r results) ratio(column int) success.Ratio {
-	return success.Ratio{Bad: r[column], Of: r.requests()}
-}
 
 // requests leaves out cached responses, which would hide a broken backend.
 func (r results) requests() float64 {
@@ -94,7 +86,7 @@ func (s *serviceTraffic) between(from, to Stamp) (out results) {
 
 // load computes the baseline and the points, which are closest at both ends of the drill.
 func (s *serviceTraffic) load() {
-	start := min(s.From, max(s.From-rateBaseline, s.timeline.PreviousEnd+oneSecond)) // clear of its last sample
+	start := min(s.From, max(s.From-rateBaseline, s.timeline.PreviousEnd))
 	for s.From-start > minBaseline && s.between(start, start+oneSecond)[colArrivals] == 0 {
 		start += oneSecond // test traffic often begins just before a drill
 	}
@@ -129,57 +121,40 @@ func (s *serviceTraffic) excess(column int, r results) float64 {
 // worse reports whether a kind of bad request was clearly more frequent between two points than before.
 func (s *serviceTraffic) worse(column, from, to int) bool {
 	r := s.points[to].minus(s.points[from])
-	excess, requests := s.excess(column, r), r.requests()
-	if excess < minChange || column == colRejected && !s.rejectsClients(r) {
+	rise := increaseTest{Excess: s.excess(column, r), Requests: r.requests()}
+	if rise.Excess < minChange || column == colRejected && !s.rejectsClients(r) {
 		return false
 	}
-	gap := success.MinRise
-	firstHalf := s.excess(column, s.points[(from+to)/2].minus(s.points[from])) / excess
-	lasting := r[colTime] >= float64(recentBaseline) && math.Abs(firstHalf-0.5) < 0.25
-	if moved := s.steady * r[colTime]; s.partial { // the baseline may lack the usual failures of the clients that moved
-		gap = 1.0 / 3
-	} else if lasting && 2*moved > excess { // other clients must not hide those that moved
-		gap *= min(1, moved/requests)
+	if column != colLocal {
+		rise.Noise = min(chance((s.before[column]+r[column])*s.scale(r)), r.requests()/2)
 	}
-	if column == colLocal {
-		return excess >= gap*requests
+	if expected := r[column] - rise.Excess; expected > 0 { // many periods are tested, so chance gets more room
+		rise.Noise += minChange + min(expected, r.requests()-expected)/5
 	}
-	is, was := r.ratio(column), success.Ratio{Bad: s.before[column], Of: requests / s.scale(r)}
-	threshold := float64(success.Certain)
-	if was.Bad > 0 { // many periods are tested, so chance gets many tries
-		threshold = success.Overwhelming
+	if s.partial { // the baseline may lack the usual failures of the clients that moved
+		rise.Noise = max(rise.Noise, r.requests()/3)
 	}
-	const oddsRatio = 1.2
-	mostly := excess >= requests/2+min(minChange, was.Bad*s.scale(r)) // it needs no baseline
-	return mostly || is.Above(was, gap, oddsRatio) && is.Differs(was, threshold)
-}
-
-// fell reports whether a count in a period is significantly lower than one from before the drill predicts.
-func (s *serviceTraffic) fell(count, before float64, r results) bool {
-	return success.Fewer(count, before, r[colTime]/max(1, s.before[colTime]), success.Evident)
-}
-
-// exceeds reports whether a count is significantly higher than a known expectation.
-func exceeds(count, expected, threshold float64) bool {
-	const periods = 1000 // enough for the expectation to have no error of its own
-	return success.Fewer(periods*expected, count, periods, threshold)
+	firstHalf := s.excess(column, s.points[(from+to)/2].minus(s.points[from])) / rise.Excess
+	if lasting := r[colTime] >= float64(recentBaseline) && math.Abs(firstHalf-0.5) < 0.25; lasting {
+		rise.Affected = s.steady * r[colTime]
+	}
+	return rise.Worse()
 }
 
 // rejectsClients reports whether rejections took the place of successes, unlike those of scanners.
 // If too few clients moved for that to show, it is enough that known paths were rejected.
 func (s *serviceTraffic) rejectsClients(r results) bool {
+	scale := r[colTime] / max(1, s.before[colTime])
+	expected, got := s.before.successes()*scale, r.successes()+r[colLate]
+	fall, noise := expected-got, chance(expected*(1+scale))
+	replaced := got == 0 && expected >= minChange || fall > noise+expected/10
 	knownPaths := s.excess(colDoubtful, r) < s.excess(colRejected, r)/2
 	if s.partial {
 		return knownPaths
 	}
-	scale, usual := r[colTime]/max(1, s.before[colTime]), s.before.successes()
-	expected, got := usual*scale, r.successes()+r[colLate]
-	if got == 0 && (expected >= minChange || knownPaths) || s.fell(got, 0.9*usual, r) {
-		return true
-	}
 	moved := max(s.before[colDrilled]-s.before[colLate], s.before[colLocal]) * scale * s.timeline.Spec.Portion()
 	hidden := moved > 0 && moved < expected/5
-	return knownPaths && (hidden || s.fell(got, usual, r) && expected-got > min(moved, s.excess(colRejected, r))/2)
+	return replaced || knownPaths && (hidden || fall > max(noise, min(moved, s.excess(colRejected, r))/2))
 }
 
 // peak returns the point at which a score is highest, counting from an earlier point.
@@ -215,9 +190,8 @@ func (s *serviceTraffic) lastWorse(column int) (end Stamp, over bool) {
 				continue // the successes only dipped by chance
 			}
 			if at, rest := s.From+Stamp(p[colTime]), s.points[last].minus(p); at > end {
-				bad, served := p.minus(s.points[from]), rest[colServed]+rest[colLocal]
-				end, over = at, (share(bad)-4*max(0, share(rest)))*served >= enough &&
-					bad.ratio(column).Differs(rest.ratio(column), success.Evident)
+				served := rest[colServed] + rest[colLocal]
+				end, over = at, (share(p.minus(s.points[from]))-4*max(0, share(rest)))*served >= enough
 			}
 			break
 		}
@@ -229,12 +203,14 @@ func (s *serviceTraffic) lastWorse(column int) (end Stamp, over bool) {
 func (s *serviceTraffic) lastRefused() (end Stamp, over bool) {
 	usual := max(s.before.rate(colDrilled), s.between(s.From, s.To).rate(colDrilled))
 	scanners := s.before.rate(colLate)
-	tolerated := scanners + maxStragglers*(usual-scanners)
+	tooMany := func(r results, deviations float64) bool {
+		tolerated := (scanners + maxStragglers*(usual-scanners)) * r[colTime]
+		return r[colLate] > tolerated+deviations*math.Sqrt(tolerated)
+	}
 	from := max(s.From, min(s.To-minBaseline, max(s.expiry, s.To-3*timeFor(usual, oneSecond))))
 	tail := s.between(from, s.To)
-	tooMany := tail[colLate] >= fewRequests && exceeds(tail[colLate], tolerated*tail[colTime], success.Likely)
-	if tooMany && !s.servedAsBefore(tail) {
-		if tail = s.between(s.To-(s.To-from)/3, s.To); tail.rate(colLate) > tolerated {
+	if tail[colLate] >= fewRequests && tooMany(tail, 2) && !s.servedAsBefore(tail) {
+		if tail = s.between(s.To-(s.To-from)/3, s.To); tooMany(tail, 0) {
 			return s.To, false
 		}
 	}
@@ -246,38 +222,25 @@ func (s *serviceTraffic) lastRefused() (end Stamp, over bool) {
 // servedAsBefore reports whether hardly any successes are missing, so that refused requests are additional ones.
 func (s *serviceTraffic) servedAsBefore(r results) bool {
 	expected, moved := s.before.successes()*r[colTime]/max(1, s.before[colTime]), s.steady*r[colTime]
-	others := max(0, expected-moved)
-	return moved > 0 && exceeds(r.successes()-(1-maxStragglers)*moved, others, success.Evident)
+	return moved > 0 && expected-r.successes()+chance(max(0, expected-moved)) < maxStragglers*moved
 }
 
-// vanished reports whether the drilled location's traffic is missing since its DNS answers expired,
-// although clients still look the service up.
-func (s *serviceTraffic) vanished() bool {
+// absence reports whether the drilled location's traffic is missing since its DNS answers expired,
+// and whether clients still look the service up.
+func (s *serviceTraffic) absence() (missing, resolving bool) {
 	r := s.between(min(s.To, max(s.expiry, (s.From+s.To)/2)), s.To)
-	moved, lost := s.steady*r[colTime], s.before.rate(colArrivals)*r[colTime]-r[colArrivals]
-	const drift = 0.03 // of the other locations' traffic
-	lowest := s.before[colArrivals] - drift*(s.before[colArrivals]-s.before[colDrilled])
-	explained := lost > minLoss*moved && lost < 2*s.before.rate(colDrilled)*r[colTime]
-	resolving := r.rate(colAnswers) > s.before.rate(colAnswers)/3
-	return resolving && moved >= minChange && explained && s.fell(r[colArrivals], lowest, r)
-}
-
-// standbyRejects reports whether a gateway has begun to reject all its requests, which a larger location can hide.
-func (s *serviceTraffic) standbyRejects() bool {
-	return slices.ContainsFunc(s.timeline.Nodes, func(l NodeLog) bool {
-		at := func(t Stamp) results { return interpolateRows(l.Results[s.name], t) }
-		b, r := at(s.From).minus(at(s.From-Stamp(s.before[colTime]))), at(s.To).minus(at(s.From))
-		was, is := b[colRejected]-b[colDoubtful], r[colRejected]-r[colDoubtful]
-		return l.Location != s.timeline.Spec.Location && r.successes()+r[colRedirects] == 0 && is >= minChange &&
-			success.Fewer(was, is, s.before[colTime]/float64(s.To-s.From), success.Certain)
-	})
+	moved, expected := s.steady*r[colTime], s.before.rate(colArrivals)*r[colTime]
+	lost, others := expected-r[colArrivals], max(0, expected-s.before.rate(colDrilled)*r[colTime])
+	noise := chance(expected+others*s.scale(r)) + others/10
+	return moved >= minChange && lost > max(noise, minLoss*moved), r.rate(colAnswers) > s.before.rate(colAnswers)/3
 }
 
 // arrived reports whether the other locations received more clients than before, at least for a time.
 func (s *serviceTraffic) arrived() bool {
-	usual := s.before[colArrivals] - s.before[colDrilled]
-	return slices.ContainsFunc(s.points, func(r results) bool {
-		n, scale := r[colArrivals]-r[colDrilled], s.before[colTime]/max(1, r[colTime])
-		return n >= fewRequests && (usual == 0 || success.Fewer(usual, n, scale, success.Certain))
-	})
+	usual := s.before.rate(colArrivals) - s.before.rate(colDrilled)
+	gain := func(r results) float64 {
+		expected := usual * r[colTime]
+		return r[colArrivals] - r[colDrilled] - expected - chance(expected*(1+s.scale(r)))
+	}
+	return gain(s.peak(0, gain)) >= fewRequests
 }

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"meridian/internal/success"
 	"meridian/routing"
 )
 
@@ -105,7 +104,7 @@ func (r *Recording) confirms(f Fault, s silence) bool {
 // flight increased.
 func (s silence) clientsWaited(f Fault) bool {
 	inFlight := func(at Stamp) float64 {
-		return s.log.interpolate(startedRequests, at) - s.log.interpolate(totalRequests, at)
+		return s.log.interpolate(startedRequests, at) - s.log.interpolate(TotalRequests, at)
 	}
 	return slices.Contains(f.Nodes, s.log.Node) && inFlight((s.From+s.detected)/2) >= inFlight(s.From-recordingLag)+1
 }
@@ -228,13 +227,10 @@ func (e *estimator) measure(bounds Period) bool {
 	}
 	e.after = Period{e.outage.To, min(end, e.outage.To+rateBaseline/2)}
 	if before, after := float64(e.before.To-e.before.From), float64(e.after.To-e.after.From); after >= float64(oneSecond) {
-		rate := e.all.rate(e.after)
-		change := rate - e.usual
-		differs := success.Fewer(rate*after, e.usual*before, after/before, success.Plausible) ||
-			success.Fewer(e.usual*before, rate*after, before/after, success.Plausible)
-		e.moved = -change < stragglers*e.affected || !differs && -change < e.affected/4
+		change, noise := e.all.rate(e.after)-e.usual, 1.5*math.Sqrt(e.usual/before+e.usual/after)
+		e.moved = -change < max(stragglers*e.affected, min(noise, e.affected/4))
 		// Average the rates before and after the outage for a better estimate.
-		if e.moved && !differs {
+		if e.moved && math.Abs(change) < noise {
 			e.usual += change * after / (before + after)
 		}
 	}

@@ -84,7 +84,9 @@ func (d *Runner) requestCounts(name routing.ProfileName, histograms bool) drill.
 		return drill.Counts{}
 	}
 	c := d.opts.ProfileCounts(name, histograms)
-	out := drill.Counts{Arrivals: c.Requests, Served: c.Served, Relayed: c.Relayed, Errors: c.Errors, Refused: c.Refused}
+	out := drill.Counts{
+		Arrivals: c.Requests, Served: c.Served, Relayed: c.Relayed, Errors: c.Errors, Refused: c.Refused, Rejected: c.Rejected, Abandoned: c.Abandoned,
+	}
 	for at, results := range d.opts.Counters().Results(name) {
 		if out.Results == nil {
 			out.Results, out.Redirects = map[routing.LocationName]success.Counts{}, map[routing.LocationName]uint64{}
@@ -109,7 +111,8 @@ func (d *Runner) totalCounts(l *snapshot.Live) drill.Counts {
 	c := d.opts.GatewayCounts()
 	here, relayed := c.Outcomes[stats.OutcomeHere], c.Outcomes[stats.OutcomeRelayed]
 	out.Arrivals, out.Served, out.Relayed = c.Clients.Requests, here.Requests, relayed.Requests
-	out.Refused, out.Errors = c.Clients.Refused, here.Errors+relayed.Errors
+	out.Refused, out.Rejected, out.Abandoned = c.Clients.Refused, c.Clients.Rejected, c.Clients.Abandoned
+	out.Errors = here.Errors + relayed.Errors
 	out.Late, out.Latency = lateHistogram(c.Late.Seconds), drillHistogram(here.Latency.Plus(relayed.Latency))
 	return out
 }

@@ -96,7 +96,12 @@ func (d *Runner) Drill(ctx context.Context, id string) (api.Drill, error) {
 	report := d.reportOf(ctx, r)
 	counting.Wait()
 	out.Incomplete, out.Regressions, out.Stayed = report.Incomplete, report.Regressions(), report.Stayed()
-	out.Served = report.Clients != nil && report.Clients.Verdict == drill.Met
+	if c := report.Clients; c != nil {
+		out.Served = c.Verdict == drill.Met
+		if c.Verdict == drill.NotMet {
+			out.Regressions = append(out.Regressions, c.Why)
+		}
+	}
 	out.FailedRequests = new(report.Failures.Failed())
 	out.DetectionSeconds = secondsUntil(report.Detection.Last)
 	out.DNSSeconds, out.RecoverySeconds = secondsUntil(report.DNSMoved()), secondsUntil(report.Recovery())

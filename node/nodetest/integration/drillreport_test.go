@@ -117,7 +117,7 @@ func TestDrillWithRejectedRequests(t *testing.T) {
 		}
 		wait(t, "the requests in the log", func() bool { return us.drillReport(t, id).Failures.Requests == 20 })
 		must[api.Change](t)(us.Decide.Drills.AbortDrill(t.Context(), id, operatorTerms()))
-		if d := us.drill(t, id); d.Verdict != "not_met" || len(d.Regressions) != 1 || !strings.Contains(d.Regressions[0], "its requests were rejected") {
+		if d := us.drill(t, id); d.Verdict != "not_met" || len(d.Regressions) != 1 || !strings.Contains(d.Regressions[0], "20 of 20 requests were rejected") {
 			t.Errorf("got %q because of %q, want it not met because of the rejected requests", d.Verdict, d.Regressions)
 		}
 	}
