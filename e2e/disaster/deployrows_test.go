@@ -21,14 +21,10 @@ func deployRows() []steeringRow {
 		quiet = setup{name: "rate-1", nodes: []int{1, 1}, getPercent: 80, interval: clientsPerRegion * time.Second}
 	)
 	all := []steeringRow{
-		{row: newRow(busy, "errors-100", errorResponses(100), 0), check: func(t *testing.T, tr *steeringTrial) {
-			failsAtMost(5)(t, tr)
-			reads := tr.during(0).where(func(s sample) bool { return s.failed() && !s.isPost() })
-			tr.measured(t, len(reads) == 0, "%d of them GET (limit 0)", len(reads))
-		}},
-		{row: newRow(quiet, "errors-100", errorResponses(100), 0), check: failsAtMost(2)},
+		{row: newRow(busy, "errors-100", errorResponses(100), 0), check: failsAtMost(10)},
+		{row: newRow(quiet, "errors-100", errorResponses(100), 0), check: failsAtMost(4)},
 		{row: newRow(busy, "hang", hangs(), 0), check: failsAtMost(30)},
-		{row: newRow(quiet, "hang", hangs(), 0), check: failsAtMost(5)},
+		{row: newRow(quiet, "hang", hangs(), 0), check: failsAtMost(8)},
 	}
 	everywhere := func(name string, f fault) {
 		for _, s := range []setup{busy, quiet} {

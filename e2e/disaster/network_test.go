@@ -67,7 +67,7 @@ func (c *cluster) buildNetwork(t *testing.T) {
 }
 
 // linkClients lets clients bypass a region's delayed uplink. If they saw the delay, latency
-// learning would explore other regions, and a few answers would move them at random.
+// learning could move them to other regions.
 func (c *cluster) linkClients(t *testing.T, r *region, gateway string, table int) {
 	device := r.uplink + "clients"
 	hosttest.Connect(t, c.internet, r.router, device)

@@ -37,7 +37,7 @@
 // from one that is clearly worse (divert.go). While another member works, its failures do not
 // count against the gateway's location (measurement.go).
 //
-// A read that fails or stalls gets a second attempt at another member or location (second.go).
+// While a server fails as a whole, a read gets a second attempt at another member or location (second.go).
 //
 // Backends.SetLocations marks the locations that pools should avoid and those whose
 // loss a drill simulates. Backends.Activity reports the traffic that a location still

@@ -286,7 +286,24 @@ func (r *Request) End(result Result, now time.Time) Confinement {
 		return NotConfined
 	}
 	r.Responded(now)
-	took, limit := time.Duration(r.took.Load()), time.Duration(r.meter.slowAfter.Load())
+	m, t := r.tally(result)
+	g.mu.Lock()
+	g.remove(r)
+	g.totals.Add(&t, 1)
+	g.mark(r, m, now)
+	g.mu.Unlock()
+	if result != Succeeded && result != Redirected {
+		return r.confined
+	}
+	if r.meter.Outage.succeeded(r.start.Add(r.Latency()), now); m&isBad == 0 {
+		r.meter.confiner.succeeded(r, now)
+	}
+	return NotConfined
+}
+
+// tally returns what a finished request adds to the counts and to the totals.
+func (r *Request) tally(result Result) (marks, Totals) {
+	took, limit := r.Latency(), time.Duration(r.meter.slowAfter.Load())
 	m, t := r.marksAfter(took, limit)|isRequest, Totals{Requests: 1}
 	switch result {
 	case Succeeded, Redirected:
@@ -311,18 +328,7 @@ func (r *Request) End(result Result, now time.Time) Confinement {
 	case Ignored:
 		m, t = 0, Totals{}
 	}
-	g.mu.Lock()
-	g.remove(r)
-	g.totals.Add(&t, 1)
-	g.mark(r, m, now)
-	g.mu.Unlock()
-	if result != Succeeded && result != Redirected {
-		return r.confined
-	}
-	if r.meter.Outage.succeeded(r.start.Add(took), now); m&isBad == 0 {
-		r.meter.confiner.succeeded(r, now)
-	}
-	return NotConfined
+	return m, t
 }
 
 func (g *meterGroup) remove(r *Request) {

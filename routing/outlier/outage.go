@@ -84,11 +84,11 @@ func (o *Outage) Repeated(result Result, now time.Time) {
 	defer o.mu.Unlock()
 	if result == Succeeded {
 		o.rescues, o.rescuedAt = o.rescues+1, now
-	} else if result == Failed {
+	}
+	if result == Failed {
 		o.rescues = 0
 	}
 }
-
 
 // Diverting returns since when the peer fails if its requests go elsewhere, and otherwise the zero time.
 func (o *Outage) Diverting(s *State, now time.Time) (since time.Time) {
