@@ -37,7 +37,7 @@ func layers() []layer {
 		{path: "internal/bufpool"},
 		{path: "internal/certfile", allow: []string{"internal/text/textfile"}},
 		{path: "internal/loglimit"},
-		{path: "routing/outlier"},
+		{path: "routing/outlier", allow: []string{"internal/success"}},
 		{path: "internal/success", pure: true},
 		{path: "internal/panics"}, // every package that is not pure may import this and the next five
 		{path: "internal/random"},
@@ -64,7 +64,7 @@ func layers() []layer {
 		{path: "gateway/clientconn", allow: []string{"internal/bufpool", "internal/network/arrivals", "internal/network/rawio"}},
 		{path: "gateway/repeat", allow: []string{"routing/outlier"}},
 		{path: "gateway/servercert", allow: []string{"internal/certfile"}},
-		{path: "gateway/stats", allow: []string{"routing", "internal/success"}},
+		{path: "gateway/stats", allow: []string{"routing", "routing/outlier", "internal/success"}},
 		{path: "gateway/wire/front", allow: []string{"internal/bufpool", "internal/network/epoll", "internal/network/rawio"}},
 		{path: "gateway/wire/h1", allow: []string{"internal/network/rawio", "internal/bufpool"}},
 		{path: "gateway/policy/jwt", allow: []string{"internal/loglimit"}},

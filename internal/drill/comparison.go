@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 
-	"meridian/internal/success"
 	"meridian/routing"
 )
 
@@ -173,7 +172,7 @@ func compareRise(m Measure, all, own, incoming traffic, moved float64) Compariso
 		noise = min(noise, requests/2) // cap the tolerance, because too little data from before the drill inflates it
 	}
 
-	rise := success.Rise{Excess: counted - expected, Noise: noise, Requests: requests, Affected: moved}
+	rise := increaseTest{Excess: counted - expected, Noise: noise, Requests: requests, Affected: moved}
 	return newComparison(m, requests, counted, expected, rise.Excess >= minChange && rise.Worse())
 }
 
@@ -200,7 +199,7 @@ func newComparison(m Measure, requests, counted, expected float64, worse bool) C
 // for random variation and for gradual changes in traffic.
 func (g traffic) noise(expected, variance float64) float64 {
 	drift := min(minDrift+driftPerMinute*g.to.Since(g.from).Minutes(), maxDrift)
-	return success.Noise(variance) + drift*expected
+	return chance(variance) + drift*expected
 }
 
 // sentToUncounted reports whether clients may have been sent to a location without

@@ -3,7 +3,6 @@ package drill
 import (
 	"math"
 
-	"meridian/internal/success"
 	"meridian/routing"
 )
 
@@ -122,12 +121,12 @@ func (s *serviceTraffic) excess(column int, r results) float64 {
 // worse reports whether a kind of bad request was clearly more frequent between two points than before.
 func (s *serviceTraffic) worse(column, from, to int) bool {
 	r := s.points[to].minus(s.points[from])
-	rise := success.Rise{Excess: s.excess(column, r), Requests: r.requests()}
+	rise := increaseTest{Excess: s.excess(column, r), Requests: r.requests()}
 	if rise.Excess < minChange || column == colRejected && !s.rejectsClients(r) {
 		return false
 	}
 	if column != colLocal {
-		rise.Noise = min(success.Noise((s.before[column]+r[column])*s.scale(r)), r.requests()/2)
+		rise.Noise = min(chance((s.before[column]+r[column])*s.scale(r)), r.requests()/2)
 	}
 	if expected := r[column] - rise.Excess; expected > 0 { // many periods are tested, so chance gets more room
 		rise.Noise += minChange + min(expected, r.requests()-expected)/5
@@ -147,7 +146,7 @@ func (s *serviceTraffic) worse(column, from, to int) bool {
 func (s *serviceTraffic) rejectsClients(r results) bool {
 	scale := r[colTime] / max(1, s.before[colTime])
 	expected, got := s.before.successes()*scale, r.successes()+r[colLate]
-	fall, noise := expected-got, success.Noise(expected*(1+scale))
+	fall, noise := expected-got, chance(expected*(1+scale))
 	replaced := got == 0 && expected >= minChange || fall > noise+expected/10
 	knownPaths := s.excess(colDoubtful, r) < s.excess(colRejected, r)/2
 	if s.partial {
@@ -223,7 +222,7 @@ func (s *serviceTraffic) lastRefused() (end Stamp, over bool) {
 // servedAsBefore reports whether hardly any successes are missing, so that refused requests are additional ones.
 func (s *serviceTraffic) servedAsBefore(r results) bool {
 	expected, moved := s.before.successes()*r[colTime]/max(1, s.before[colTime]), s.steady*r[colTime]
-	return moved > 0 && expected-r.successes()+success.Noise(max(0, expected-moved)) < maxStragglers*moved
+	return moved > 0 && expected-r.successes()+chance(max(0, expected-moved)) < maxStragglers*moved
 }
 
 // absence reports whether the drilled location's traffic is missing since its DNS answers expired,
@@ -232,7 +231,7 @@ func (s *serviceTraffic) absence() (missing, resolving bool) {
 	r := s.between(min(s.To, max(s.expiry, (s.From+s.To)/2)), s.To)
 	moved, expected := s.steady*r[colTime], s.before.rate(colArrivals)*r[colTime]
 	lost, others := expected-r[colArrivals], max(0, expected-s.before.rate(colDrilled)*r[colTime])
-	noise := success.Noise(expected+others*s.scale(r)) + others/10
+	noise := chance(expected+others*s.scale(r)) + others/10
 	return moved >= minChange && lost > max(noise, minLoss*moved), r.rate(colAnswers) > s.before.rate(colAnswers)/3
 }
 
@@ -241,7 +240,7 @@ func (s *serviceTraffic) arrived() bool {
 	usual := s.before.rate(colArrivals) - s.before.rate(colDrilled)
 	gain := func(r results) float64 {
 		expected := usual * r[colTime]
-		return r[colArrivals] - r[colDrilled] - expected - success.Noise(expected*(1+s.scale(r)))
+		return r[colArrivals] - r[colDrilled] - expected - chance(expected*(1+s.scale(r)))
 	}
 	return gain(s.peak(0, gain)) >= fewRequests
 }
