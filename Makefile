@@ -168,11 +168,11 @@ node_simulation = ./node/nodetest/simulation
 # Usage: $(call seeds,COUNT). Selects the seeds from 1 to COUNT, or the fifth of them that SAMPLE names.
 seeds = $(if $(SAMPLE),-seed $$((1 + $(SAMPLE) % 5 * $1 / 5)) -seeds $$(($1 / 5)),-seeds $1)
 
-simulate: need-go $(TOOLS)/gotestsum ## run both cluster simulations and the generated worlds with 200 seeds, 26 worlds with traffic and 30 exercises
+simulate: need-go $(TOOLS)/gotestsum ## run both cluster simulations and the generated worlds with 200 seeds, 60 worlds with traffic and 30 exercises
 	$(simulation) -p=1 ./cluster $(node_simulation) -run '^(TestSimulation|TestWorlds)$$' $(call seeds,200)
 	$(simulation) $(node_simulation) -run '^TestWorkloads$$' $(call seeds,20)
 	$(simulation) $(node_simulation) -run '^TestExercises$$' $(call seeds,30)
-	$(simulation) $(node_simulation) -run '^TestTransparent$$' -seed 29 -seeds 6
+	$(simulation) $(node_simulation) -run '^TestTransparent$$' $(call seeds,40)
 
 worlds: need-go $(TOOLS)/gotestsum ## run 5,000 generated worlds on fake time
 	$(simulation) $(node_simulation) -run '^TestWorlds$$' $(call seeds,5000)

@@ -45,8 +45,9 @@ func (x *exchange) repeatable() bool {
 func (x *exchange) outage() *outlier.Outage { return &x.gate.Meters().Stayed.Outage }
 
 // divert reports whether the request goes where second attempts succeed.
-func (x *exchange) divert() bool {
-	diverts := x.repeats != nil && !x.arrival.Relayed && x.outage().Diverts(x.repeats.State.Load(), x.repeatable(), x.start)
+func (x *exchange) divert(session bool) bool {
+	diverts := x.repeats != nil && !x.arrival.Relayed &&
+		x.outage().Diverts(x.repeats.State.Load(), x.repeatable(), session, x.start)
 	x.diverted = diverts && !x.repeatable()
 	return diverts
 }
@@ -60,7 +61,8 @@ func (x *exchange) BeginRepeat(stalled, needed bool) bool {
 	if record.HasConnectionAuth(x.r.Header) || stalled && !r.Stalls.IsUnusual(x.r, s.Route, now) {
 		return false
 	}
-	x.leaves = x.measured.Fail(stalled, now) && (x.outage().Failing(now) || r.State.Load().AllowsRepeats(s.Session))
+	x.leaves = x.measured.Fail(stalled, now) &&
+		(x.outage().Failing(s.Session, now) || r.State.Load().AllowsRepeats(s.Session))
 	return (needed || x.leaves) && r.Budget.Begin()
 }
 

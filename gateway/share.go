@@ -55,7 +55,7 @@ func (x *exchange) countOverShare() {
 
 // overflow relays a request that exceeds the share of its service, and reports whether it did.
 func (x *exchange) overflow() bool {
-	if !x.overShare || x.conn.Pinned() || record.HasConnectionAuth(x.r.Header) {
+	if !x.overShare || x.record.Steering.Session || x.conn.Pinned() || record.HasConnectionAuth(x.r.Header) {
 		return false
 	}
 	if !x.tryRelay(x.route.Then(disposition.Full), record.Failover{}) {

@@ -101,7 +101,7 @@ func (x *exchange) admit(session bool) disposition.Facts {
 	if x.isRepeat {
 		return 0
 	}
-	if x.repeats = x.gate.Repeats(); x.divert() {
+	if x.repeats = x.gate.Repeats(); x.divert(session) {
 		return disposition.Avoided
 	}
 	return x.gate.Admit(x.start, x.arrival.Client.Addr(), !x.arrival.Relayed, session)

@@ -23,8 +23,8 @@ func (x *callState) divert(m *member, permit breaker.Permit, now time.Time) (*me
 		return m, permit
 	}
 	state := &m.stats.decision.Load().State
-	staysForSession := x.isBound(m) && !state.MostlyFails()
-	if !m.outage().Diverts(state, x.mayRepeat(), now) && (staysForSession || m.stats.valve.Admit()) {
+	bound := x.isBound(m)
+	if !m.outage().Diverts(state, x.mayRepeat(), bound, now) && (bound && !state.MostlyFails || m.stats.valve.Admit()) {
 		return m, permit
 	}
 	s := x.selector.divertedFrom(m, x.record.Steering.Client)

@@ -134,7 +134,7 @@ func (x *callState) noteRepeat(s *secondAttempt) {
 func (f *firstAttempt) repeat(stalled bool) *secondAttempt {
 	now, m := time.Now(), f.member
 	needed := f.measured != nil && f.measured.Fail(stalled, now) &&
-		(m.outage().Failing(now) || m.stats.decision.Load().AllowsRepeats(f.bound))
+		(m.outage().Failing(f.bound, now) || m.stats.decision.Load().AllowsRepeats(f.bound))
 	if !f.repeater.BeginRepeat(stalled, needed) {
 		return nil
 	}

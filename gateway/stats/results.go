@@ -66,12 +66,16 @@ type Details struct {
 	Limited   uint64 // doubtful requests that the gateway's own rate limits and quotas have rejected
 	Redirects uint64 // successes that were temporary or permanent redirects
 	Relayed   uint64 // counted only for an API
+	OneClient uint64 // the bad results that TrialCounts leaves out
 	LastError int    // the latest status from 400 on
 }
 
 // Details returns the present Details.
 func (r *Results) Details() Details {
-	return Details{r.limited.Load(), r.redirected.Load() + r.moved.Load(), r.relayed.Load(), int(r.lastError.Load())}
+	return Details{
+		Limited: r.limited.Load(), Redirects: r.redirected.Load() + r.moved.Load(), Relayed: r.relayed.Load(),
+		OneClient: r.bad[outlier.OneClient].counts().Total(), LastError: int(r.lastError.Load()),
+	}
 }
 
 // CountAPIs sets the APIs whose results are also counted separately. It must not be called concurrently.

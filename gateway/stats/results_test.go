@@ -15,6 +15,8 @@ func classified(r Request) *Request {
 		r.Result = outlier.Failed
 	} else if r.Status == 0 {
 		r.Result = outlier.Cancelled
+	} else if r.Status == 499 && r.Sent > 0 { // the end of a gRPC stream
+		r.Result = outlier.Succeeded
 	}
 	return &r
 }
@@ -23,7 +25,7 @@ func TestTrialBlamesOneURLButNotOneClient(t *testing.T) {
 	p := &Profile{}
 	p.CountResult(classified(Request{Status: 500, Failed: true, Confined: outlier.OneURL}), "/", netip.Addr{})
 	p.CountResult(classified(Request{Status: 429, Limited: true, Confined: outlier.OneClient}), "/", netip.Addr{})
-	if got := p.resultsIn(""); got.TrialCounts() != (success.Counts{Failed: 1}) || got.Details() != (Details{LastError: 500}) {
+	if got := p.resultsIn(""); got.TrialCounts() != (success.Counts{Failed: 1}) || got.Details() != (Details{OneClient: 1, LastError: 500}) {
 		t.Errorf("got %+v and %+v, want only the failure", got.TrialCounts(), got.Details())
 	}
 }

@@ -21,13 +21,15 @@ const (
 const (
 	// A suspect gains a point for each of its bad results, and loses one for each of its successes and each
 	// other bad result. From confinedScore on, it explains its results.
-	confinedScore, maxScore = 3, 16
+	confinedScore, maxScore = 3, 8
+	// A suspect without a bad result for suspectMemory is replaced by the next key that has one.
+	suspectMemory = 2 * time.Second
 	// maxUnexplained is the number of other bad results since the last success that shows a wider fault.
-	maxUnexplained = 2
-	// A client or URL stands for the whole service from mainScore on, which takes over 3/4 of the successes.
+	maxUnexplained = 3
+	// A URL stands for the whole service from mainScore on, which takes over 3/4 of the successes.
 	mainScore, maxMainScore, mainPenalty = 8, 24, 3
-	// clientMemory is how long other clients count if one has had most successes.
-	clientMemory = 30 * time.Second
+	// clientMemory is how long the success of another client counts.
+	clientMemory = 15 * time.Second
 )
 
 // The kinds of bad result. Each has its own suspects.
@@ -42,12 +44,12 @@ const (
 type confiner struct {
 	mu            sync.Mutex
 	clients, urls keyHistory
+	mainURL       candidate
 }
 
 // keyHistory summarizes the results by client or by URL.
 type keyHistory struct {
 	suspects [kindCount]suspect
-	main     candidate // for the key with most successes
 	// last and other are the two different keys that have succeeded most recently.
 	last, other keySuccess
 }
@@ -59,7 +61,8 @@ type keySuccess struct {
 
 type suspect struct {
 	candidate
-	unexplained int // bad results of other keys since the last success
+	at          time.Time // of its latest bad result
+	unexplained int       // bad results of other keys since the last success
 }
 
 // candidate finds the most frequent key of a sequence, as in the Boyer-Moore majority vote.
@@ -83,10 +86,11 @@ func (c *confiner) succeeded(r *Request, now time.Time) {
 	defer c.mu.Unlock()
 	c.clients.succeeded(r.client, now)
 	c.urls.succeeded(r.route.Load(), now)
+	c.mainURL.vote(r.route.Load(), maxMainScore, mainPenalty)
 }
 
 func (h *keyHistory) succeeded(key uint64, now time.Time) {
-	if h.main.vote(key, maxMainScore, mainPenalty); key != h.last.key {
+	if key != h.last.key {
 		h.other = h.last
 	}
 	h.last = keySuccess{key, now}
@@ -98,46 +102,55 @@ func (h *keyHistory) succeeded(key uint64, now time.Time) {
 	}
 }
 
-// judge records a bad result.
-func (c *confiner) judge(r *Request, kind int, now time.Time) Confinement {
+// judge records a bad result. suspected is also true if it is likely to become confined.
+func (c *confiner) judge(r *Request, kind int, now time.Time) (_ Confinement, suspected bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	route := r.route.Load()
+	isMain := c.mainURL.key == route && c.mainURL.score >= mainScore
+	if isMain { // it stays so while it fails
+		c.mainURL.vote(route, maxMainScore, 0)
+	}
 	byClient := c.clients.mayExplain(kind, r.client, now.Add(-clientMemory))
-	byURL := c.urls.mayExplain(kind, route, now)
-	client, url := &c.clients.suspects[kind], &c.urls.suspects[kind]
-	if byClient || !byURL { // what one suspect may explain does not count against the other
-		client.add(r.client)
+	byURL := !isMain && c.urls.mayExplain(kind, route, time.Time{})
+	// What one suspect may explain counts neither for nor against the other.
+	switch client, url := &c.clients.suspects[kind], &c.urls.suspects[kind]; {
+	case byClient && (!byURL || client.score >= url.score):
+		return client.confirm(OneClient, now), true
+	case byURL:
+		return url.confirm(OneURL, now), true
+	default:
+		client.add(r.client, now)
+		url.add(route, now)
 	}
-	if byURL || !byClient {
-		url.add(route)
-	}
-	switch {
-	case byClient && client.score >= confinedScore:
-		return OneClient
-	case byURL && url.score >= confinedScore:
-		return OneURL
-	}
-	return NotConfined
+	return NotConfined, false
 }
 
-// mayExplain reports whether a bad result is that of the suspect, and others succeed. If the suspect stands for the
-// whole service, another key must have succeeded after the time recent.
-func (h *keyHistory) mayExplain(kind int, key uint64, recent time.Time) bool {
+// mayExplain reports whether a bad result is that of the suspect, and another key has succeeded after a time.
+func (h *keyHistory) mayExplain(kind int, key uint64, after time.Time) bool {
 	s, other := &h.suspects[kind], h.last
 	if other.key == key {
 		other = h.other
 	}
-	isMain := h.main.key == key && h.main.score >= mainScore
-	if isMain { // it stays so while it fails
-		h.main.vote(key, maxMainScore, 0)
-	}
-	return s.key == key && !other.at.IsZero() && s.unexplained < maxUnexplained && (!isMain || other.at.After(recent))
+	return s.key == key && other.at.After(after) && s.unexplained < maxUnexplained
 }
 
-func (s *suspect) add(key uint64) {
-	if s.vote(key, maxScore, 1); key != s.key {
-		s.unexplained++
+// confirm counts a bad result of the suspect, and returns c if it has had enough of them.
+func (s *suspect) confirm(c Confinement, now time.Time) Confinement {
+	if s.add(s.key, now); s.score < confinedScore {
+		return NotConfined
+	}
+	return c
+}
+
+func (s *suspect) add(key uint64, now time.Time) {
+	if key != s.key {
+		if s.unexplained++; now.Sub(s.at) > suspectMemory {
+			s.score = 0
+		}
+	}
+	if s.vote(key, maxScore, 1); key == s.key {
+		s.at = now
 	}
 }
 

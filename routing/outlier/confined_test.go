@@ -60,7 +60,7 @@ func TestWhichFailuresAreEvidence(t *testing.T) {
 			}
 			s := m.Take(now, 0)
 			counted := s.without(noGroup).Failed
-			if c.evidence && counted < failed/2 || !c.evidence && counted > failed/50 || s.Errors != failed {
+			if c.evidence && counted < failed/2 || !c.evidence && counted > failed/40 || s.Errors != failed {
 				t.Errorf("%s, seed %d: %v of %v failures are evidence, and %v are reported", name, seed, counted, failed, s.Errors)
 			}
 		}

@@ -52,6 +52,7 @@ type peer struct {
 	own, moved   history // its own requests that stayed, and that moved
 	received     Sample  // the requests of other peers, over shortSpan
 	failingFor   int     // steps
+	mostFailed   bool    // at the latest measurement
 
 	// These fields start afresh with each phase and stage.
 	changed    time.Time
@@ -80,7 +81,7 @@ type peer struct {
 
 // Restore continues with what another Detector has decided and returned from SlowAfter.
 func (d *Detector) Restore(now time.Time, name string, s State, slowAfter time.Duration) {
-	p := &peer{State: s, name: name, seen: now, changed: now, left: now, warmAt: now.Add(coldTime)}
+	p := &peer{State: s, mostFailed: s.MostlyFails, name: name, seen: now, changed: now, left: now, warmAt: now.Add(coldTime)}
 	if p.past.slowAfter = slowAfter; s.Phase == Undone {
 		p.pauseMoves(now.Add(shortPause))
 	}
@@ -143,7 +144,16 @@ func (d *Detector) Step(now time.Time, seen []Observation, o Options) {
 	}
 	for _, p := range d.peers {
 		d.learn(p, elapsed)
+		p.updateMostlyFails()
 	}
+}
+
+// updateMostlyFails keeps the evidence of a move while the peer gets too few requests for a new measurement.
+func (p *peer) updateMostlyFails() {
+	if recent := p.own[short].ratio(Errors); recent.Of >= fewBad {
+		p.mostFailed = recent.Rate() > 0.5
+	}
+	p.MostlyFails = p.mostFailed && p.Moves() && !p.Returning
 }
 
 func (d *Detector) decide() {

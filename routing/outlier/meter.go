@@ -75,7 +75,7 @@ func (m *Meter) SlowAfter() time.Duration {
 
 // StallAfter returns how long a request waits before it has stalled. That is sooner once the peer is failing.
 func (m *Meter) StallAfter(now time.Time) time.Duration {
-	if m.Outage.Failing(now) {
+	if m.Outage.Failing(false, now) {
 		return max(longWait, 2*m.SlowAfter())
 	}
 	return stallAfter(m.SlowAfter())
@@ -106,6 +106,7 @@ type Request struct {
 	counted    marks
 	judged     marks // as counted, but also if the marks were no evidence
 	confined   Confinement
+	suspected  bool // see confiner.judge
 	delegate   Delegate
 	// upload is written only by the goroutine of the request, which can therefore read it without the lock.
 	upload       Upload
@@ -263,18 +264,18 @@ func (r *Request) Fail(stalled bool, now time.Time) bool {
 // judge passes a new bad result to the meter's confiner and Outage, and reports whether it is evidence.
 func (r *Request) judge(m marks, now time.Time) bool {
 	const hard = isFailed | isStalled
-	before := r.judged
+	added, counted, suspected := m&^r.judged, r.judged&hard != 0, false
 	switch r.judged |= m; {
 	case r.confined != NotConfined:
-	case m&^before&isFailed != 0:
-		r.confined = r.meter.confiner.judge(r, kindFailed, now)
-	case m&^before&isBad != 0:
-		r.confined = r.meter.confiner.judge(r, kindSlow, now)
-	case m&^before&isRejected != 0:
-		r.confined = r.meter.confiner.judge(r, kindRejected, now)
+	case added&isFailed != 0:
+		r.confined, suspected = r.meter.confiner.judge(r, kindFailed, now)
+	case added&isBad != 0:
+		r.confined, suspected = r.meter.confiner.judge(r, kindSlow, now)
+	case added&isRejected != 0:
+		r.confined, suspected = r.meter.confiner.judge(r, kindRejected, now)
 	}
-	if r.confined == NotConfined && m&hard != 0 && before&hard == 0 {
-		r.meter.Outage.failed(now)
+	if r.suspected = r.suspected || suspected; !r.suspected && !counted && added&hard != 0 {
+		r.meter.Outage.failed(added&isFailed == 0, now)
 	}
 	return r.confined == NotConfined
 }

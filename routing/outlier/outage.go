@@ -13,6 +13,8 @@ const (
 	// is added to minStreak, up to maxStreak.
 	maxStreak    = 10
 	streakMemory = time.Minute
+	// If requests only stall, the peer may be pausing. Those of sessions wait until the streak is pauseTime old.
+	pauseTime = 5 * time.Second
 	// Requests are diverted once minRescues second attempts have succeeded. Unless the Detector has begun a
 	// move, the latest must be younger than rescueMemory.
 	minRescues   = 2
@@ -29,18 +31,21 @@ const (
 type Outage struct {
 	streak atomic.Int32
 
-	mu                  sync.Mutex
-	began               time.Time // of the streak
-	rescues, refusals   int
-	rescuedAt, testedAt time.Time
-	ended               [maxStreak - minStreak]time.Time // when a streak longer than the index last ended
+	mu                        sync.Mutex
+	began                     time.Time // of the streak
+	errors, rescues, refusals int       // in the streak
+	rescuedAt, testedAt       time.Time
+	ended                     [maxStreak - minStreak]time.Time // when a streak longer than the index last ended
 }
 
-func (o *Outage) failed(now time.Time) {
+func (o *Outage) failed(stalled bool, now time.Time) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.streak.Load() == 0 {
-		o.began, o.rescues, o.refusals = now, 0, 0
+		o.began, o.errors, o.rescues, o.refusals = now, 0, 0, 0
+	}
+	if !stalled {
+		o.errors++
 	}
 	o.streak.Store(min(o.streak.Load()+1, maxStreak))
 }
@@ -59,8 +64,8 @@ func (o *Outage) succeeded(responded, now time.Time) {
 	}
 }
 
-// Failing reports whether the peer fails or hangs as a whole.
-func (o *Outage) Failing(now time.Time) bool {
+// Failing reports whether the peer fails or hangs as a whole, for a request that may belong to a session or not.
+func (o *Outage) Failing(session bool, now time.Time) bool {
 	if o.streak.Load() < minStreak {
 		return false
 	}
@@ -72,7 +77,7 @@ func (o *Outage) Failing(now time.Time) bool {
 			needed++
 		}
 	}
-	return o.streak.Load() >= needed
+	return o.streak.Load() >= needed && (!session || o.errors >= minStreak || now.Sub(o.began) >= pauseTime)
 }
 
 // Doubted reports whether the latest request has failed or stalled.
@@ -91,8 +96,8 @@ func (o *Outage) Repeated(result Result, now time.Time) {
 }
 
 // Diverting returns since when the peer fails if its requests go elsewhere, and otherwise the zero time.
-func (o *Outage) Diverting(s *State, now time.Time) (since time.Time) {
-	if !o.Failing(now) || s.Strained {
+func (o *Outage) Diverting(s *State, session bool, now time.Time) (since time.Time) {
+	if !o.Failing(session, now) || s.Strained {
 		return since
 	}
 	o.mu.Lock()
@@ -104,8 +109,8 @@ func (o *Outage) Diverting(s *State, now time.Time) (since time.Time) {
 }
 
 // Diverts reports whether one request goes elsewhere. For one that is not repeatable, Diverted must then be called.
-func (o *Outage) Diverts(s *State, repeatable bool, now time.Time) bool {
-	if o.Diverting(s, now).IsZero() {
+func (o *Outage) Diverts(s *State, repeatable, session bool, now time.Time) bool {
+	if o.Diverting(s, session, now).IsZero() {
 		return false
 	}
 	o.mu.Lock()

@@ -28,7 +28,7 @@ func (r *outageRun) send(requests int, peerErrors, otherErrors float64) (writes,
 		if isWrite {
 			writes++
 		}
-		if r.Outage.Diverts(&State{}, !isWrite, r.now) {
+		if r.Outage.Diverts(&State{}, !isWrite, false, r.now) {
 			if isWrite {
 				followed++
 				r.Outage.Diverted(result(otherErrors))
@@ -38,7 +38,7 @@ func (r *outageRun) send(requests int, peerErrors, otherErrors float64) (writes,
 		got := result(peerErrors)
 		var request Request
 		r.Begin(&request, netip.Addr{}, r.now, false)
-		if request.End(got, r.now); got == Failed && !isWrite && r.Outage.Failing(r.now) {
+		if request.End(got, r.now); got == Failed && !isWrite && r.Outage.Failing(false, r.now) {
 			r.Outage.Repeated(result(otherErrors), r.now)
 		}
 	}
@@ -57,6 +57,22 @@ func TestWritesFollowAnOutageButNotRandomErrors(t *testing.T) {
 		r.send(1000, 0, 0)
 		if _, followed := r.send(minStreak+2, 1, 0); followed != 1 {
 			t.Errorf("seed %d: the first write does not follow the outage of a healthy peer", seed)
+		}
+	}
+}
+
+func TestSessionsOutlastAPause(t *testing.T) {
+	for _, stalled := range []bool{true, false} {
+		var m Meter
+		var requests [minStreak]Request
+		now := time.Unix(1e9, 0)
+		for i := range requests {
+			m.Begin(&requests[i], netip.Addr{}, now, true)
+			requests[i].Fail(stalled, now)
+		}
+		o := &m.Outage
+		if !o.Failing(false, now) || o.Failing(true, now) == stalled || !o.Failing(true, now.Add(pauseTime)) {
+			t.Errorf("stalled %t: sessions must move immediately after errors, and only later after stalls", stalled)
 		}
 	}
 }

@@ -36,18 +36,17 @@ type State struct {
 	Returning bool `json:"returning,omitempty"` // its last change of stage gave it more requests
 	Strained  bool `json:"strained,omitempty"`  // the move is limited or undone, because a destination became worse
 	Failing   bool `json:"failing,omitempty"`   // many of its requests fail, whatever the others do
+	// MostlyFails is set during a move while a request would probably fail at the peer. Only then does the move
+	// take the requests that may belong to a session.
+	MostlyFails bool `json:"mostlyFails,omitempty"`
 }
 
 // Moves reports whether some of the peer's requests are meant to go elsewhere.
 func (s State) Moves() bool { return s.Phase == Comparing || s.Phase == Avoided }
 
-// MostlyFails reports whether a request would probably fail at the peer. Only then does a move take
-// the requests that may belong to a session.
-func (s State) MostlyFails() bool { return s.Cause == Errors && s.Own.Rate() > 0.5 && !s.Returning }
-
 // AllowsRepeats reports whether a failed request gets a second attempt although others succeed at the peer.
 func (s State) AllowsRepeats(session bool) bool {
-	return s.Phase == Avoided && s.Cause == Errors && (!session || s.MostlyFails())
+	return s.Phase == Avoided && s.Cause == Errors && (!session || s.MostlyFails)
 }
 
 // symptom returns the measure by which a move is judged.

@@ -111,7 +111,7 @@ func (s *service) moveClients(st *site, now time.Time, room bool) {
 	switch {
 	case st.Stage >= outlier.LoadedStage, !room:
 		st.ShedFailures = 0
-	case !st.MostlyFails() && !a.moved && now.Sub(st.lastSession) < idleTime: // DNS would move the sessions too
+	case !st.MostlyFails && !a.moved && now.Sub(st.lastSession) < idleTime: // DNS would move the sessions too
 	case !a.moved && st.Persists && st.Cause == outlier.Errors:
 		st.ShedFailures, a.moved, a.lastSufficient = slots(1-keptClients), true, now
 	// Bring clients back if too little traffic remains to detect a recovery. This can happen when a

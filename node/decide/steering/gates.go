@@ -129,7 +129,7 @@ func (gs *Gates) take(now time.Time, elapsed time.Duration) usage {
 			Samples: g.meters.Take(now, d.Profiles[name].SlowAfterIn[gs.location]),
 		}
 		g.repeats.Budget.Refill(u.Served.Requests, elapsed)
-		if since := g.meters.Stayed.Outage.Diverting(g.repeats.State.Load(), now); !since.IsZero() {
+		if since := g.meters.Stayed.Outage.Diverting(g.repeats.State.Load(), false, now); !since.IsZero() {
 			u.Diverts = g.Repeats() != nil && now.Sub(since) >= time.Second
 		}
 		if u != (steering.Usage{}) {
@@ -167,7 +167,7 @@ func (g *gate) Admit(now time.Time, client netip.Addr, movable, session bool) di
 		g.sessions.Store(true)
 	}
 	movable = movable && g.applies.Load()
-	if movable && (!session || g.repeats.State.Load().MostlyFails()) && !g.valve.Admit() {
+	if movable && (!session || g.repeats.State.Load().MostlyFails) && !g.valve.Admit() {
 		return disposition.Avoided
 	}
 	capacity := g.all.capacity.Load()

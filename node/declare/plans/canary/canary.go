@@ -41,7 +41,7 @@ type request struct {
 	Duration time.Duration `json:"lease,omitempty"`    // of the stage
 	Progress string        `json:"progress,omitempty"` // announces a stage; see Canary.Progress
 	First    bool          `json:"first,omitempty"`    // the announced stage is the first
-	Abort    bool          `json:"abort,omitempty"`    // the plan will not be committed
+	Keep     bool          `json:"keep,omitempty"`     // takes or renews the lease of a plan; any other request ends it
 }
 
 type response struct {
@@ -111,7 +111,7 @@ func (c *Canary) Prepare(ctx context.Context, services Services, running map[clu
 	}
 	return func(ctx context.Context, next *snapshot.Generation) string {
 		c.involved.Store(&nodes)
-		r := request{Services: services, Duration: firstStage, First: true}
+		r := request{Services: services, Duration: firstStage, First: true, Keep: true}
 		r.Plan, _ = next.Bundle.Encode() // the other nodes have compiled it
 		text := c.stage(ctx, nodes, gateways[:1], r)
 		if r.Duration, r.First = secondStage, false; text == "" && len(gateways) > 1 {
@@ -127,7 +127,7 @@ func (c *Canary) Prepare(ctx context.Context, services Services, running map[clu
 // End ends the latest trial, if there was one. Unless its plan was committed, the gateways return to the active one.
 func (c *Canary) End(ctx context.Context, committed bool) {
 	if nodes := c.involved.Swap(nil); nodes != nil && !committed {
-		_, _ = c.call(context.WithoutCancel(ctx), *nodes, request{Abort: true}, urgentTimeout) // leases end anyway
+		_, _ = c.call(context.WithoutCancel(ctx), *nodes, request{}, urgentTimeout) // leases end anyway
 	}
 }
 
@@ -183,6 +183,7 @@ func (c *Canary) stage(ctx context.Context, all, gateways []members.Registration
 
 // announce sends a request to all nodes, which also renews their leases. It returns why the plan must be held, or "".
 func (c *Canary) announce(ctx context.Context, all []members.Registration, r request) string {
+	r.Keep = true
 	_, errs := c.call(ctx, all, r, callTimeout)
 	if failed := len(slices.DeleteFunc(errs, func(err error) bool { return err == nil })); 2*failed >= len(all) {
 		return "the primary lost contact with other nodes during the trial of the plan, so apply it again"

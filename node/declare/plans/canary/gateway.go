@@ -140,7 +140,7 @@ func (c *Canary) follow(r request) judges {
 	case l == nil:
 	case !l.Stop() || l.active != c.o.Live().Bundle.Hash:
 		c.lease = nil
-	case r.Abort:
+	case !r.Keep:
 		l.restore()
 		c.lease = nil
 	default:
@@ -154,14 +154,14 @@ func (c *Canary) follow(r request) judges {
 
 // try serves a plan, and returns the evidence against it. If there is none, the gateway keeps the plan under a lease.
 func (c *Canary) try(ctx context.Context, g *snapshot.Generation, r request) (evidence string) {
-	c.follow(request{Abort: true}) // the lease of an earlier trial must not end this one
+	c.follow(request{}) // the lease of an earlier trial must not end this one
 	active, restore := c.o.Live().Bundle.Hash, c.o.Serve(g)
 	all := c.follow(r)
 	limits := c.o.WatchLimits(func() { evidence = c.watch(ctx, all, r.Duration) })
 	evidence = cmp.Or(evidence, tightLimit(limits, c.limits, all))
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if evidence == "" && ctx.Err() == nil {
+	if evidence == "" && ctx.Err() == nil && r.Keep {
 		c.lease = &lease{time.AfterFunc(firstLease, restore), restore, active}
 		return ""
 	}
@@ -232,7 +232,7 @@ func (c *Canary) forget(all judges) {
 		for i := range c.history[name] {
 			r := &c.history[name][i]
 			r.at = r.at.Add(time.Since(j.start.at))
-			r.add(p.Counts, stats.Details{Limited: p.limited, Redirects: p.redirects, Relayed: p.relayed})
+			r.add(p.Counts, stats.Details{Limited: p.limited, Redirects: p.redirects, Relayed: p.relayed, OneClient: p.oneClient})
 		}
 	}
 }

@@ -24,14 +24,15 @@ const (
 type reading struct {
 	at time.Time
 	success.Counts
-	relayed, limited, redirects uint64
-	open                        int64 // requests of all services
-	lastError                   int
+	relayed, limited, redirects, oneClient uint64
+	open                                   int64 // requests of all services
+	lastError                              int
 }
 
 func (r *reading) add(counts success.Counts, d stats.Details) {
 	r.Counts, r.lastError = r.Plus(counts), cmp.Or(d.LastError, r.lastError)
 	r.relayed, r.limited, r.redirects = r.relayed+d.Relayed, r.limited+d.Limited, r.redirects+d.Redirects
+	r.oneClient += d.OneClient
 }
 
 // period holds the results between two readings.
@@ -43,6 +44,7 @@ type period struct {
 func between(from, to reading) period {
 	change := reading{Counts: to.Minus(from.Counts), relayed: to.relayed - from.relayed, open: to.open - from.open}
 	change.limited, change.redirects = to.limited-from.limited, to.redirects-from.redirects
+	change.oneClient = to.oneClient - from.oneClient
 	return period{change, max(to.at.Sub(from.at), time.Millisecond).Seconds()}
 }
 
@@ -96,6 +98,9 @@ func (j *judge) results(now reading, final bool) success.Counts {
 	suspect := float64(p.Doubtful+p.relayed) - scale*float64(b.Doubtful+b.relayed)
 	if now.at.Sub(j.last.at) >= hangTime {
 		suspect += float64(max(0, p.open))
+	}
+	if final && now.at.Sub(j.last.at).Seconds() >= 0.8*p.seconds { // no other client shows that the plan works
+		suspect += float64(p.oneClient)
 	}
 	const drift = 0.875 // traffic also falls for other reasons
 	if final && p.Succeeded == 0 || success.Fewer(float64(p.Succeeded), drift*float64(b.Succeeded), scale, threshold(final)) {
