@@ -116,9 +116,9 @@ func (c *confiner) judge(r *Request, kind int, now time.Time) (_ Confinement, su
 	// What one suspect may explain counts neither for nor against the other.
 	switch client, url := &c.clients.suspects[kind], &c.urls.suspects[kind]; {
 	case byClient && (!byURL || client.score >= url.score):
-		return client.confirm(OneClient, now), true
+		return client.confirm(OneClient, now)
 	case byURL:
-		return url.confirm(OneURL, now), true
+		return url.confirm(OneURL, now)
 	default:
 		client.add(r.client, now)
 		url.add(route, now)
@@ -132,15 +132,16 @@ func (h *keyHistory) mayExplain(kind int, key uint64, after time.Time) bool {
 	if other.key == key {
 		other = h.other
 	}
-	return s.key == key && other.at.After(after) && s.unexplained < maxUnexplained
+	return s.key == key && other.at.After(after)
 }
 
-// confirm counts a bad result of the suspect, and returns c if it has had enough of them.
-func (s *suspect) confirm(c Confinement, now time.Time) Confinement {
-	if s.add(s.key, now); s.score < confinedScore {
-		return NotConfined
+// confirm counts a bad result of the suspect, and returns the results of judge.
+func (s *suspect) confirm(c Confinement, now time.Time) (_ Confinement, suspected bool) {
+	s.add(s.key, now)
+	if suspected = s.unexplained < maxUnexplained; !suspected || s.score < confinedScore {
+		c = NotConfined
 	}
-	return c
+	return c, suspected
 }
 
 func (s *suspect) add(key uint64, now time.Time) {
