@@ -28,8 +28,8 @@ const (
 	maxUnexplained = 3
 	// A URL stands for the whole service from mainScore on, which takes over 3/4 of the successes.
 	mainScore, maxMainScore, mainPenalty = 8, 24, 3
-	// clientMemory is how long the success of another client counts.
-	clientMemory = 15 * time.Second
+	// successMemory is how long a success shows that the peer works.
+	successMemory = 15 * time.Second
 )
 
 // The kinds of bad result. Each has its own suspects.
@@ -44,6 +44,7 @@ const (
 type confiner struct {
 	mu            sync.Mutex
 	clients, urls keyHistory
+	worked        [64]uint64 // a bit set of the routes that have succeeded
 	mainURL       candidate
 }
 
@@ -85,8 +86,16 @@ func (c *confiner) succeeded(r *Request, now time.Time) {
 	}
 	defer c.mu.Unlock()
 	c.clients.succeeded(r.client, now)
-	c.urls.succeeded(r.route.Load(), now)
-	c.mainURL.vote(r.route.Load(), maxMainScore, mainPenalty)
+	route := r.route.Load()
+	c.urls.succeeded(route, now)
+	c.mainURL.vote(route, maxMainScore, mainPenalty)
+	word, bit := c.workedBit(route)
+	*word |= bit
+}
+
+func (c *confiner) workedBit(route uint64) (word *uint64, bit uint64) {
+	i := route % 4093 // a prime, because the low bits of the hash are weak
+	return &c.worked[i/64], 1 << (i % 64)
 }
 
 func (h *keyHistory) succeeded(key uint64, now time.Time) {
@@ -111,14 +120,17 @@ func (c *confiner) judge(r *Request, kind int, now time.Time) (_ Confinement, su
 	if isMain { // it stays so while it fails
 		c.mainURL.vote(route, maxMainScore, 0)
 	}
-	byClient := c.clients.mayExplain(kind, r.client, now.Add(-clientMemory))
+	byClient := c.clients.mayExplain(kind, r.client, now.Add(-successMemory))
 	byURL := !isMain && c.urls.mayExplain(kind, route, time.Time{})
+	word, bit := c.workedBit(route)
 	// What one suspect may explain counts neither for nor against the other.
 	switch client, url := &c.clients.suspects[kind], &c.urls.suspects[kind]; {
 	case byClient && (!byURL || client.score >= url.score):
 		return client.confirm(OneClient, now)
 	case byURL:
 		return url.confirm(OneURL, now)
+	case *word&bit == 0 && now.Sub(c.urls.last.at) < successMemory && url.unexplained < maxUnexplained:
+		return OneURL, true // it has never worked, so it cannot show that the peer has become worse
 	default:
 		client.add(r.client, now)
 		url.add(route, now)

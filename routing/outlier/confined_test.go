@@ -35,6 +35,10 @@ func TestWhichFailuresAreEvidence(t *testing.T) {
 		"one of each": {withOdd(func(rng *rand.Rand) request {
 			return []request{byAbuser(rng), forBroken(rng)}[rng.IntN(2)]
 		}), isOdd, false},
+		"new URLs": {
+			withOdd(func(rng *rand.Rand) request { return request{rng.IntN(20), 100 + rng.IntN(50)} }),
+			func(r request) bool { return r.route >= 100 }, false,
+		},
 		"everything":    {withOdd(users), always, true},
 		"most URLs":     {withOdd(users), func(r request) bool { return r.route > 0 }, true},
 		"single client": {func(rng *rand.Rand, _ bool) request { return request{1, rng.IntN(5)} }, always, true},

@@ -206,8 +206,15 @@ func (m *Meter) Begin(r *Request, client netip.Addr, now time.Time, timed bool) 
 func (m *Meter) Count(result Result, client netip.Addr, now time.Time) {
 	var r Request
 	m.Begin(&r, client, now, false)
-	r.judged = ^marks(0)
+	r.CountAlways()
 	r.End(result, now)
+}
+
+// CountAlways makes a bad result count even if it is confined. A move must harm nobody.
+func (r *Request) CountAlways() {
+	r.group.mu.Lock()
+	defer r.group.mu.Unlock()
+	r.judged = ^marks(0)
 }
 
 // clientKey returns an IPv4 address or an IPv6 /64 as a number.

@@ -37,7 +37,7 @@ const document = nodetest.Services + `
   - name: many
     trafficRoutingMethod: MultiValue
     endpoints: [{name: a, target: 192.0.2.41}, {name: b, target: 192.0.2.42}, {name: c, target: 192.0.2.43}]
-geo: {learn: apply}
+geo: {learn: apply, explorationPercent: 2}
 `
 
 // fixture is a cluster with a simulated clock. Queries go to a node that has a copy of all records.
