@@ -204,8 +204,8 @@ func TestHostileTargets(t *testing.T) {
 			if limit := target.Check.Timeout + time.Second; took > limit {
 				t.Errorf("took %v, want at most the timeout, %v", took, target.Check.Timeout)
 			}
-			if grown := after.HeapSys - before.HeapSys; int64(grown) > 10<<20 {
-				t.Errorf("heap grew by %d bytes", grown)
+			if allocated := after.TotalAlloc - before.TotalAlloc; allocated > 10<<20 {
+				t.Errorf("allocated %d bytes", allocated)
 			}
 		})
 	}
