@@ -24,8 +24,10 @@ import (
 
 	"meridian/admin/api"
 	"meridian/internal/catalogue"
+	"meridian/internal/filewatch"
 	"meridian/internal/testing/certtest"
 	"meridian/node"
+	"meridian/node/base"
 	"meridian/node/report/notify"
 )
 
@@ -290,6 +292,13 @@ func TestSecretsAreNeverShown(t *testing.T) {
 	}
 }
 
+// plansFromAPI lets a standalone node accept plans through the API, which a node file cannot. Such a node
+// would still apply its file when the watcher starts, and could undo a plan that a test has just sent.
+func plansFromAPI(o *node.Options) {
+	o.Config.PlanSource, o.Test.System = "api", base.OperatingSystem()
+	o.Test.System.WatchFiles = func(files func() []string, _ func()) *filewatch.Watcher { return filewatch.New(files, func() {}) }
+}
+
 // TestSignInShowsNoSecret has a provider repeat the client secrets to a caller who is not authenticated.
 func TestSignInShowsNoSecret(t *testing.T) {
 	t.Parallel()
@@ -301,7 +310,7 @@ func TestSignInShowsNoSecret(t *testing.T) {
 		}))
 		t.Cleanup(provider.Close)
 		document := head + "locations: [{name: West US 2, primary: true}]\n"
-		s := startGatewayNode(t, newNodeDir(t, document), allowLoopback, func(o *node.Options) { o.Config.PlanSource = "api" })
+		s := startGatewayNode(t, newNodeDir(t, document), allowLoopback, plansFromAPI)
 		o := &outputs{t, s, map[string]string{}}
 		o.setSecrets(map[string]string{"web": marker + "web+/", "device": marker + "device"})
 		document += fmt.Sprintf(`access: {signIn: {issuer: %q, clientId: a, secret: web,
@@ -336,8 +345,7 @@ func TestEverySecretKeyIsPlanted(t *testing.T) {
 func TestPreviewSendsNoSecret(t *testing.T) {
 	t.Parallel()
 	echo, web := newEchoServer(t), startBackendAt(t, "127.0.0.1:0", "web", http.StatusOK)
-	s := startGatewayNode(t, newNodeDir(t, head+"locations: [{name: West US 2, primary: true}]"), allowLoopback,
-		func(o *node.Options) { o.Config.PlanSource = "api" })
+	s := startGatewayNode(t, newNodeDir(t, head+"locations: [{name: West US 2, primary: true}]"), allowLoopback, plansFromAPI)
 	o := &outputs{t, s, map[string]string{}}
 	o.setSecrets(map[string]string{"word": marker, "spaced": " " + marker + "&amp;\n"})
 	plan := func(inbound string) api.Bundle {
@@ -388,7 +396,7 @@ backends: [{name: web, url: %q}]
 func TestCommonSecretValuesChangeNoOutput(t *testing.T) {
 	t.Parallel()
 	const locations = "locations: [{name: West US 2, primary: true}]\n"
-	s := startGatewayNode(t, newNodeDir(t, head+locations), "", func(o *node.Options) { o.Config.PlanSource = "api" })
+	s := startGatewayNode(t, newNodeDir(t, head+locations), "", plansFromAPI)
 	o := &outputs{t, s, map[string]string{}}
 	o.setSecrets(map[string]string{"a": "Payments", "b": "Priority", "c": "Online", "d": "profile/"})
 	document := strings.Replace(plain("192.0.2.1"), "shop", "payments", 1) + locations +
