@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
-	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
@@ -41,6 +40,9 @@ func TestChangeWorlds(t *testing.T) {
 		13,  // a trial must not pass because its region has gone dark
 		152, // a primary that dies during a trial must not commit the file when it starts again
 		164, // a location that was just enabled has more traffic than its history shows
+		200, // a rollback that renames a disabled backend is held too
+		229, // a file undoes a change that is wrong in one region
+		241, // a gateway relays to two others, of which only one has switched
 	}
 	runChangeWorlds(t, seeds, newChangeWorld, func(r *changeRun) {
 		steps := []func(){r.rightChange, r.wrongChange, r.forcedChange, r.renameExcluded}
@@ -165,7 +167,7 @@ func (r *changeRun) rightChange() {
 	r.allowFailures("a right change fails no request, and never switches back", 0)
 	if r.plan = r.rightPlan(); r.world.Gateways {
 		r.locked(func() {
-			r.period.next, r.period.switched = fmt.Sprint(r.plan.revision, "/", r.plan.deployment), map[netip.Addr]bool{}
+			r.period.next, r.period.switched = fmt.Sprint(r.plan.revision, "/", r.plan.deployment), map[string]time.Time{}
 		})
 	}
 	r.complete(r.submit(r.plan), changeLimit)
@@ -202,15 +204,20 @@ func (r *changeRun) forcedChange() {
 	if strings.Contains(wrong.policy, "ip-filter") || strings.Contains(wrong.policy, "401") { // removing it lets clients in
 		confirmed.opens, confirmation = r.planState().Version.Text, []string{catalogue.CheckProtection}
 	}
+	limit := undoLimit
+	if wrong.regional { // the other regions' traffic works, so a file gets all checks and a trial
+		confirmed.removes, limit = wrong.policy != "" && r.plan.policy == "" && r.plan.revision == 0, changeLimit
+	}
 	switch r.random.IntN(5) {
 	case 0:
+		confirmed.removes = false
 		r.plan = confirmed
 		r.plan = r.rightPlan()
 		r.complete(r.submit(r.plan), changeLimit)
 	case 1, 2:
 		r.logf("undo with the previous file")
 		r.plan = confirmed
-		r.complete(r.submit(r.plan), undoLimit)
+		r.complete(r.submit(r.plan), limit)
 	default:
 		r.complete(r.rollBack(before, confirmation...), undoLimit)
 	}
@@ -231,7 +238,7 @@ func (r *changeRun) renameExcluded() {
 	r.complete(r.override(disable), time.Second)
 	r.locked(func() { r.excluded = rename.exclusion })
 	r.pass(3 * time.Second)
-	if err := r.await(changeName()); err != nil && r.planState().Held == nil {
+	if err := r.await(changeName()); err != nil && !strings.Contains(err.Error(), "plan held") {
 		r.fail("the rename is invalid: %v", err)
 	}
 	r.pass(changeLimit)

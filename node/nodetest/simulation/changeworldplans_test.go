@@ -27,11 +27,20 @@ type changePlan struct {
 	revision   int    // gateways send it to the applications, unless it is 0
 	deployment int    // selects the ports of the backends, or the addresses of the targets
 	opens      string // safety.allowOpening
+	removes    bool   // safety.allowRemoval names the policies
+	regional   bool   // the plan is wrong in only one region
 }
 
 func (p changePlan) bundle() api.Bundle {
+	var safety []string
 	if p.opens != "" {
-		p.document += fmt.Sprintf("safety: {allowOpening: %q}\n", p.opens)
+		safety = append(safety, fmt.Sprintf("allowOpening: %q", p.opens))
+	}
+	if p.removes {
+		safety = append(safety, "allowRemoval: [policies/default]")
+	}
+	if safety != nil {
+		p.document += "safety: {" + strings.Join(safety, ", ") + "}\n"
 	}
 	if p.revision > 0 {
 		p.policy += setHeaderPolicy(changeRevisionHeader, fmt.Sprint(p.revision))
@@ -104,6 +113,7 @@ func (r *changeRun) rightPlan() changePlan {
 func (r *changeRun) wrongPlan() (p changePlan, failures int) {
 	if p = r.plan; r.world.Gateways && r.random.IntN(5) < 3 {
 		p.policy = r.wrongPolicy()
+		p.regional = strings.HasPrefix(p.policy, "<choose>")
 		return p, trialFailures
 	}
 	switch region := r.busyRegion(); r.random.IntN(3) {
@@ -112,6 +122,7 @@ func (r *changeRun) wrongPlan() (p changePlan, failures int) {
 		return r.edit(p, "path: /status", "path: /missing"), 0
 	case 1:
 		r.logf("wrong change: the servers of region %d", region)
+		p.regional = true
 		return r.moveServers(p, changeDeployments, r.net.sites[region]), 0
 	default:
 		r.logf("wrong change: all servers")

@@ -28,6 +28,7 @@ const (
 
 	changeRevisionHeader = "X-Revision"
 	changePlanHeader     = "X-Plan"   // the revision and deployment that the application saw
+	changeCallerHeader   = "X-Caller" // the gateway that called the application, which a relay changes
 	changeStatusHeader   = "X-Status" // the status that the application must return
 
 	anyFailures = math.MaxInt
@@ -40,8 +41,8 @@ type changePeriod struct {
 	plan            string // the required value of changePlanHeader, if any
 	primaryLost     bool   // requests to region 0 need not get a response
 
-	next     string              // the value of changePlanHeader from which no gateway may go back, if any
-	switched map[netip.Addr]bool // the gateways that have responded with next
+	next     string               // the value of changePlanHeader from which no gateway may go back, if any
+	switched map[string]time.Time // the gateways that have responded with next
 }
 
 // changeExclusion names a location, or its first backend, that must get no requests.
@@ -124,6 +125,7 @@ func (r *changeRun) app(s worldSite, deployment, member int) http.HandlerFunc {
 		time.Sleep(20 * time.Millisecond)
 		revision := cmp.Or(request.Header.Get(changeRevisionHeader), "0")
 		w.Header().Set(changePlanHeader, fmt.Sprint(revision, "/", deployment))
+		w.Header().Set(changeCallerHeader, netip.MustParseAddrPort(request.RemoteAddr).Addr().String())
 		w.WriteHeader(status)
 	}
 }
@@ -231,15 +233,16 @@ func (r *changeRun) request(from, client int, path string, want int) {
 		r.fail("a client is sent to %v in the excluded location %s", address, r.excluded.location)
 	}
 	r.tasks.Go(func() {
-		var switched bool
-		r.locked(func() { switched = period.switched[address] })
-		status, plan, err := r.send(pool, address, path, want)
+		began := time.Now()
+		status, header, err := r.send(pool, address, path, want)
+		plan, caller := header.Get(changePlanHeader), header.Get(changeCallerHeader)
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		if period.next != "" && plan == period.next {
-			period.switched[address] = true
-		} else if switched && plan != "" {
-			r.violate("broken law %q: the gateway at %v went back to %s", period.law, address, plan)
+		switch at, switched := period.switched[caller]; {
+		case !switched && period.next != "" && plan == period.next:
+			period.switched[caller] = time.Now()
+		case switched && at.Before(began) && plan != period.next:
+			r.violate("broken law %q: the gateway at %v went back to %s", period.law, caller, plan)
 		}
 		switch {
 		case err != nil && period.primaryLost && known && region == 0:
@@ -257,7 +260,7 @@ func (r *changeRun) request(from, client int, path string, want int) {
 }
 
 // send returns the status and the changePlanHeader of the response.
-func (r *changeRun) send(pool *http.Transport, to netip.Addr, path string, want int) (int, string, error) {
+func (r *changeRun) send(pool *http.Transport, to netip.Addr, path string, want int) (int, http.Header, error) {
 	port := uint16(worldAppPort)
 	if r.world.Gateways {
 		port = worldGatewayPort
@@ -266,15 +269,15 @@ func (r *changeRun) send(pool *http.Transport, to netip.Addr, path string, want 
 	defer cancel()
 	request, err := http.NewRequestWithContext(ctx, "GET", "http://"+netip.AddrPortFrom(to, port).String()+path, nil)
 	if err != nil {
-		return 0, "", err
+		return 0, nil, err
 	}
 	request.Host = worldName
 	request.Header.Set(changeStatusHeader, strconv.Itoa(want))
 	response, err := pool.RoundTrip(request)
 	if err != nil {
-		return 0, "", err
+		return 0, nil, err
 	}
 	defer response.Body.Close()
 	_, _ = io.Copy(io.Discard, response.Body)
-	return response.StatusCode, response.Header.Get(changePlanHeader), nil
+	return response.StatusCode, response.Header, nil
 }
