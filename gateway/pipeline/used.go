@@ -5,21 +5,29 @@ import (
 	"errors"
 	"net/http"
 	"sync/atomic"
+	"time"
 
 	"meridian/gateway/record"
 )
+
+// busyWithin is how recently a request must have worked before a change for its API to have been busy.
+const busyWithin = 10 * time.Second
 
 // resultFlags records the results of the requests for an API or an operation.
 type resultFlags struct {
 	*recentResults
 	everWorked atomic.Bool // in this generation
+	wasBusy    bool        // just before this generation
 }
 
 // recentResults says whether any request has worked, and whether any has failed, since TakeUsed.
-type recentResults struct{ worked, failed atomic.Bool }
+type recentResults struct {
+	worked, failed atomic.Bool
+	workedAt       atomic.Int64 // when TakeUsed last found that one has worked, in Unix seconds
+}
 
-// mark blames a client error on the client, unless no request has worked yet. A request without
-// credentials shows nothing, because anyone can send one.
+// mark blames a client error on the client, unless no request has worked yet. Anyone can send a request
+// without credentials, so 401 counts only if it has replaced steady traffic.
 func (u *resultFlags) mark(status int) {
 	set := func(flag *atomic.Bool) {
 		if !flag.Load() { // so that requests do not contend for it
@@ -30,7 +38,7 @@ func (u *resultFlags) mark(status int) {
 	case status < http.StatusBadRequest:
 		set(&u.worked)
 		set(&u.everWorked)
-	case status >= http.StatusInternalServerError, status != http.StatusUnauthorized && !u.everWorked.Load():
+	case status >= http.StatusInternalServerError, !u.everWorked.Load() && (status != http.StatusUnauthorized || u.wasBusy):
 		set(&u.failed)
 	}
 }
@@ -55,6 +63,9 @@ func (m *match) markUsed(resp *http.Response, err error) {
 func (p *Pipeline) TakeUsed(yield func(api, operation string, worked bool)) {
 	p.live.Load().eachResultFlags(func(u *resultFlags, api, operation string) {
 		if worked, failed := u.worked.Swap(false), u.failed.Swap(false); worked || failed {
+			if worked {
+				u.workedAt.Store(time.Now().Unix())
+			}
 			yield(api, operation, worked)
 		}
 	})
@@ -68,6 +79,7 @@ func (g *generation) shareResults(before *generation) {
 	})
 	g.eachResultFlags(func(u *resultFlags, api, operation string) {
 		u.recentResults = cmp.Or(known[[2]string{api, operation}], &recentResults{})
+		u.wasBusy = u.worked.Load() || time.Since(time.Unix(u.workedAt.Load(), 0)) < busyWithin
 	})
 }
 

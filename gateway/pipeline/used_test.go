@@ -1,6 +1,9 @@
 package pipeline
 
-import "testing"
+import (
+	"maps"
+	"testing"
+)
 
 func TestWhichResponsesCountAsFailing(t *testing.T) {
 	for _, c := range []struct {
@@ -30,5 +33,24 @@ func TestUseSurvivesNewGeneration(t *testing.T) {
 	s.TakeUsed(func(api, _ string, worked bool) { got[api] = worked })
 	if len(got) != 1 || !got["used"] {
 		t.Errorf("got %v, want only the API that had a request", got)
+	}
+}
+
+func TestUnauthorizedCountsOnlyInPlaceOfSteadyTraffic(t *testing.T) {
+	s := newStage(t)
+	s.backend("app", says(200, "ok"), nil)
+	s.backend("locked", says(401, "no"), nil)
+	s.config.APIs = []API{{Name: "busy", Path: "/busy", Backend: "app"}, {Name: "quiet", Path: "/quiet", Backend: "app"}}
+	s.apply()
+	s.ask("GET", "/busy", "")
+	s.TakeUsed(func(string, string, bool) {})
+	s.config.APIs[0].Backend, s.config.APIs[1].Backend = "locked", "locked"
+	s.apply()
+	s.ask("GET", "/busy", "")
+	s.ask("GET", "/quiet", "")
+	got := map[string]bool{}
+	s.TakeUsed(func(api, _ string, worked bool) { got[api] = worked })
+	if want := map[string]bool{"busy": false}; !maps.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
 	}
 }

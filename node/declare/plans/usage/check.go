@@ -88,19 +88,29 @@ func (t *Tracker) queryTraffic(ctx context.Context, keys []plandiff.TrafficKey) 
 	self := members.Registration{ID: m.ID()}
 	self.Name = t.opts.Node
 	replies, failed := members.CallAll(ctx, m, append(others, self), callUsed, keys, queryTimeout, t.handleUsed)
-	seen := traffic{used: map[plandiff.TrafficKey]bool{}}
+	seen := traffic{used: working(keys, slices.Collect(maps.Values(replies)))}
 	seen.dns.add(t.opts.DNS, failed[self.Name] == nil)
 	seen.gateway.add(t.opts.Gateway, failed[self.Name] == nil)
 	for _, node := range others {
 		seen.dns.add(node.Has(intent.RoleDNS), failed[node.Name] == nil)
 		seen.gateway.add(node.Has(intent.RoleGateway), failed[node.Name] == nil)
 	}
-	for _, reply := range replies {
-		for _, key := range reply {
-			seen.used[key] = true
+	return seen
+}
+
+// working returns the keys whose traffic works, given the replies to callUsed. If a key fails on one node,
+// another counts only if it has served it under the active plan. An idle standby would otherwise hold a repair.
+func working(keys []plandiff.TrafficKey, replies [][]plandiff.TrafficKey) map[plandiff.TrafficKey]bool {
+	nodes, out := map[plandiff.TrafficKey]int{}, map[plandiff.TrafficKey]bool{}
+	for _, key := range slices.Concat(replies...) {
+		nodes[key]++
+	}
+	for _, key := range keys {
+		if nodes[key] > nodes[idlePrefix+key] || nodes[key] > 0 && nodes[failingPrefix+key] == 0 {
+			out[key] = true
 		}
 	}
-	return seen
+	return out
 }
 
 func danger(removals []plandiff.Removal, why string) []safety.Violation {

@@ -28,8 +28,11 @@ const (
 
 	stateFile = "usage"
 
-	// callUsed returns those of the given keys that have had traffic, and are not failing now.
+	// callUsed returns those of the given keys that have had traffic. One that is failing now has failingPrefix.
+	// One that has had no traffic under the active plan is returned both with and without idlePrefix.
 	callUsed rpc.Method[[]plandiff.TrafficKey, []plandiff.TrafficKey] = "used"
+
+	failingPrefix, idlePrefix plandiff.TrafficKey = "failing/", "idle/"
 )
 
 // Options are the parameters of New. All are required.
@@ -57,6 +60,7 @@ type Tracker struct {
 	last        map[plandiff.TrafficKey]time.Time
 	failed      map[plandiff.TrafficKey]time.Time // when all its requests failed, if none has worked since
 	connections map[string]uint64                 // finished connections of each listener at the last collection
+	planChanged time.Time                         // the first collection under the active plan
 	unsaved     bool                              // keys were added or have expired
 
 	saving sync.Mutex
@@ -65,7 +69,7 @@ type Tracker struct {
 
 // New returns a Tracker that knows the traffic from before the node's restart.
 func New(o Options) *Tracker {
-	t := &Tracker{opts: o, last: map[plandiff.TrafficKey]time.Time{}, saved: time.Now()}
+	t := &Tracker{opts: o, last: map[plandiff.TrafficKey]time.Time{}, saved: time.Now(), planChanged: time.Now()}
 	t.failed = map[plandiff.TrafficKey]time.Time{}
 	var ages map[plandiff.TrafficKey]time.Duration
 	o.State.Restore(stateFile, "traffic from before the restart is unknown", statefile.JSON(&ages))
@@ -104,7 +108,8 @@ func (t *Tracker) collect() {
 	}
 	var keys, failed []plandiff.TrafficKey
 	samePlan := func(a, b *snapshot.Live) bool { return a.Generation == b.Generation }
-	for _, plan := range slices.CompactFunc(append(t.plans, l), samePlan) {
+	plans := slices.CompactFunc(append(t.plans, l), samePlan)
+	for _, plan := range plans {
 		plan.View.TakeUsed(
 			func(name routing.ProfileName) { keys = append(keys, plandiff.ProfileTraffic(name)) },
 			func(name dnswire.Name, rrtype uint16) { keys = append(keys, plandiff.RecordTraffic(name, rrtype)) },
@@ -118,7 +123,13 @@ func (t *Tracker) collect() {
 		}
 		*list = append(*list, plandiff.APITraffic(api, operation), plandiff.AnyAPITraffic)
 	})
-	t.record(time.Now(), keys, failed, t.opts.Listeners())
+	now := time.Now()
+	t.record(now, keys, failed, t.opts.Listeners())
+	if len(plans) > 1 {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		t.planChanged = now
+	}
 }
 
 // record notes keys as used now, along with the listeners that have connections or
@@ -178,6 +189,17 @@ func (t *Tracker) handleUsed(_ context.Context, _ cluster.NodeID, keys []plandif
 	t.collect()
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	needsNoProtection := func(key plandiff.TrafficKey) bool { return t.last[key].IsZero() || !t.failed[key].IsZero() }
-	return slices.DeleteFunc(slices.Clone(keys), needsNoProtection), nil
+	var reply []plandiff.TrafficKey
+	for _, key := range keys {
+		switch last := t.last[key]; {
+		case last.IsZero():
+		case !t.failed[key].IsZero():
+			reply = append(reply, failingPrefix+key)
+		case last.After(t.planChanged):
+			reply = append(reply, key)
+		default:
+			reply = append(reply, key, idlePrefix+key)
+		}
+	}
+	return reply, nil
 }
