@@ -38,6 +38,8 @@ func TestChangeWorlds(t *testing.T) {
 		2, 3, 14, 30,
 		11,  // an outage that was just undone must not be the baseline of a trial
 		13,  // a trial must not pass because its region has gone dark
+		89,  // a file repairs a policy that answers 401 to everyone
+		101, // a file repairs a rate limit that rejects everything, without a trial
 		152, // a primary that dies during a trial must not commit the file when it starts again
 		164, // a location that was just enabled has more traffic than its history shows
 		200, // a rollback that renames a disabled backend is held too
@@ -205,7 +207,7 @@ func (r *changeRun) forcedChange() {
 		confirmed.opens, confirmation = r.planState().Version.Text, []string{catalogue.CheckProtection}
 	}
 	limit := undoLimit
-	if wrong.regional { // the other regions' traffic works, so a file gets all checks and a trial
+	if wrong.partial { // a file gets all checks and a trial, to protect the traffic that works
 		confirmed.removes, limit = wrong.policy != "" && r.plan.policy == "" && r.plan.revision == 0, changeLimit
 	}
 	switch r.random.IntN(5) {

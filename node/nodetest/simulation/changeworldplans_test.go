@@ -28,7 +28,7 @@ type changePlan struct {
 	deployment int    // selects the ports of the backends, or the addresses of the targets
 	opens      string // safety.allowOpening
 	removes    bool   // safety.allowRemoval names the policies
-	regional   bool   // the plan is wrong in only one region
+	partial    bool   // some traffic works although the plan is wrong
 }
 
 func (p changePlan) bundle() api.Bundle {
@@ -113,16 +113,17 @@ func (r *changeRun) rightPlan() changePlan {
 func (r *changeRun) wrongPlan() (p changePlan, failures int) {
 	if p = r.plan; r.world.Gateways && r.random.IntN(5) < 3 {
 		p.policy = r.wrongPolicy()
-		p.regional = strings.HasPrefix(p.policy, "<choose>")
+		p.partial = strings.HasPrefix(p.policy, "<choose>") || p.policy == rateLimitPolicy(100) || p.policy == rateLimitPolicy(200)
 		return p, trialFailures
 	}
 	switch region := r.busyRegion(); r.random.IntN(3) {
 	case 0:
 		r.logf("wrong change: the probe path")
+		p.partial = true
 		return r.edit(p, "path: /status", "path: /missing"), 0
 	case 1:
 		r.logf("wrong change: the servers of region %d", region)
-		p.regional = true
+		p.partial = true
 		return r.moveServers(p, changeDeployments, r.net.sites[region]), 0
 	default:
 		r.logf("wrong change: all servers")
