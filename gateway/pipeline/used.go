@@ -11,7 +11,7 @@ import (
 )
 
 // busyWithin is how recently a request must have worked before a change for its API to have been busy.
-const busyWithin = 10 * time.Second
+const busyWithin = 30 * time.Second
 
 // resultFlags records the results of the requests for an API or an operation.
 type resultFlags struct {
@@ -23,11 +23,10 @@ type resultFlags struct {
 // recentResults says whether any request has worked, and whether any has failed, since TakeUsed.
 type recentResults struct {
 	worked, failed atomic.Bool
-	workedAt       atomic.Int64 // when TakeUsed last found that one has worked, in Unix seconds
+	workedAt       atomic.Pointer[time.Time] // when TakeUsed last found that one has worked
 }
 
-// mark blames a client error on the client, unless no request has worked yet. Anyone can send a request
-// without credentials, so 401 counts only if it has replaced steady traffic.
+// mark blames a client error on the client, unless such errors have replaced steady traffic.
 func (u *resultFlags) mark(status int) {
 	set := func(flag *atomic.Bool) {
 		if !flag.Load() { // so that requests do not contend for it
@@ -38,7 +37,7 @@ func (u *resultFlags) mark(status int) {
 	case status < http.StatusBadRequest:
 		set(&u.worked)
 		set(&u.everWorked)
-	case status >= http.StatusInternalServerError, !u.everWorked.Load() && (status != http.StatusUnauthorized || u.wasBusy):
+	case status >= http.StatusInternalServerError, u.wasBusy && !u.everWorked.Load():
 		set(&u.failed)
 	}
 }
@@ -64,7 +63,7 @@ func (p *Pipeline) TakeUsed(yield func(api, operation string, worked bool)) {
 	p.live.Load().eachResultFlags(func(u *resultFlags, api, operation string) {
 		if worked, failed := u.worked.Swap(false), u.failed.Swap(false); worked || failed {
 			if worked {
-				u.workedAt.Store(time.Now().Unix())
+				u.workedAt.Store(new(time.Now()))
 			}
 			yield(api, operation, worked)
 		}
@@ -79,7 +78,8 @@ func (g *generation) shareResults(before *generation) {
 	})
 	g.eachResultFlags(func(u *resultFlags, api, operation string) {
 		u.recentResults = cmp.Or(known[[2]string{api, operation}], &recentResults{})
-		u.wasBusy = u.worked.Load() || time.Since(time.Unix(u.workedAt.Load(), 0)) < busyWithin
+		at := u.workedAt.Load()
+		u.wasBusy = u.worked.Load() || at != nil && time.Since(*at) < busyWithin
 	})
 }
 

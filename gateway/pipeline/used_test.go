@@ -8,11 +8,15 @@ import (
 func TestWhichResponsesCountAsFailing(t *testing.T) {
 	for _, c := range []struct {
 		statuses []int
+		wasBusy  bool
 		failed   bool
 	}{
-		{[]int{401}, false}, {[]int{404}, true}, {[]int{200, 404, 403}, false}, {[]int{200, 500}, true},
+		{[]int{401, 404}, false, false},
+		{[]int{404}, true, true},
+		{[]int{200, 404, 403}, true, false},
+		{[]int{200, 500}, false, true},
 	} {
-		flags := resultFlags{recentResults: &recentResults{}}
+		flags := resultFlags{recentResults: &recentResults{}, wasBusy: c.wasBusy}
 		for _, status := range c.statuses {
 			flags.mark(status)
 		}
