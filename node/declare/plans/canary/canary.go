@@ -69,11 +69,12 @@ type Options struct {
 
 // Canary runs the check on the primary, and the trials on gateways.
 type Canary struct {
-	o        Options
-	progress atomic.Pointer[progress]
-	involved atomic.Pointer[[]members.Registration] // the nodes that End must inform
-	trying   sync.Mutex                             // held while a plan or the limits are being watched
-	limits   limit.Forecast                         // of the active plan; guarded by trying
+	o         Options
+	progress  atomic.Pointer[progress]
+	involved  atomic.Pointer[[]members.Registration] // the nodes that End must inform
+	committed atomic.Bool                            // the plan of the latest trial
+	trying    sync.Mutex                             // held while a plan or the limits are being watched
+	limits    limit.Forecast                         // of the active plan; guarded by trying
 
 	mu       sync.Mutex
 	history  map[subject][]reading
@@ -126,7 +127,11 @@ func (c *Canary) Prepare(ctx context.Context, services Services, running map[clu
 
 // End ends the latest trial, if there was one. Unless its plan was committed, the gateways return to the active one.
 func (c *Canary) End(ctx context.Context, committed bool) {
-	if nodes := c.involved.Swap(nil); nodes != nil && !committed {
+	nodes := c.involved.Swap(nil)
+	if nodes == nil {
+		return
+	}
+	if c.committed.Store(committed); !committed {
 		_, _ = c.call(context.WithoutCancel(ctx), *nodes, request{}, urgentTimeout) // leases end anyway
 	}
 }
@@ -145,7 +150,8 @@ func (c *Canary) call(ctx context.Context, nodes []members.Registration, r reque
 
 // choose returns the busiest gateway of each location that has traffic, the busiest of all first.
 func (c *Canary) choose(ctx context.Context, nodes []members.Registration, services Services) (out []members.Registration) {
-	responses, _ := c.call(ctx, nodes, request{Services: services}, callTimeout) // a node that fails has no rate
+	r := request{Services: services, Keep: c.committed.Load()} // a gateway may not have received that plan yet
+	responses, _ := c.call(ctx, nodes, r, callTimeout)         // a node that fails has no rate
 	rates, taken := map[cluster.NodeID]float64{}, map[routing.LocationName]bool{}
 	for i := range nodes {
 		rates[nodes[i].ID] = responses[i].Rate

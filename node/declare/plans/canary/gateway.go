@@ -126,8 +126,11 @@ func (c *Canary) serve(ctx context.Context, _ cluster.NodeID, r request) (out re
 		return out, nil
 	}
 	g, err := c.o.Compiler.CompileProposed(r.Plan, c.o.Live().Generation)
-	if err == nil {
-		out.Evidence = c.try(ctx, g, r)
+	if err != nil {
+		return out, err
+	}
+	if out.Evidence = c.try(ctx, g, r); out.Evidence == "" {
+		err = ctx.Err() // an unfinished trial has not passed
 	}
 	return out, err
 }

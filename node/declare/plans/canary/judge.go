@@ -60,7 +60,8 @@ func baseline(history []reading, now reading) period {
 	changed := success.Worse(long.Counts, short.Counts, success.Likely) && short.Bad() >= minBad ||
 		success.Worse(short.Counts, long.Counts, success.Evident)
 	busier := success.Fewer(1.25*float64(long.Succeeded), float64(short.Succeeded), long.seconds/short.seconds, success.Likely)
-	if changed || busier || short.Succeeded == 0 {
+	stopped := short.Total() == 0 || short.Succeeded == 0 && short.Total() >= minBad
+	if changed || busier || stopped {
 		return short
 	}
 	return long
