@@ -9,7 +9,8 @@ import (
 
 // A lenient check accepts responses that are normal for some servers and a fault for others: a 404 for /,
 // or a certificate for another name. Such a response fails if the target used to do better, and a working
-// peer still does. A change that reaches all peers is therefore accepted.
+// peer still does. A change that reaches all peers is therefore accepted. If this node reaches no peer, as with
+// private backends, the 404 fails if clients get it too.
 
 // The features that a lenient check does not require.
 const (
@@ -53,7 +54,7 @@ func (m *Monitor) requireFeatures(w *watch, r Result) Result {
 	c := &w.target.Check
 	if c.Path == "/" && slices.Equal(c.Ranges, RootStatuses()) && m.hasLost(w, rootPage, r) {
 		r.Reason = ReasonStatus
-		r.Detail = "status 404, but / used to exist here and still does on other servers; if that is intended, set path"
+		r.Detail = "status 404, but / used to exist here; if that is intended, set path"
 	}
 	if m.hasLost(w, certificateName, r) && r.certificate != nil {
 		r.Reason = ReasonTLSNameMismatch
@@ -78,12 +79,16 @@ func (m *Monitor) hasLost(w *watch, kind int, r Result) bool {
 	if w.tracker.health == routing.Up && min(missingFor, r.At.Sub(w.tracker.since)) > forgetFeature {
 		f.Had = false
 	}
-	if f.Had && m.opt.ServedSince != nil {
-		if f.Had = !m.opt.ServedSince(w.target.ID, f.missing); missingFor < w.target.Check.Interval/2 {
-			return false // requests have until the next probe to succeed
-		}
+	if !f.Had || m.opt.ResponsesSince == nil {
+		return f.Had && m.peerHas(w, kind)
 	}
-	return f.Had && m.peerHas(w, kind)
+	served, notFound := m.opt.ResponsesSince(w.target.ID, f.missing)
+	if f.Had = !served; served || missingFor < w.target.Check.Interval/2 {
+		return false // requests have until the next probe to succeed
+	}
+	isReached := func(peer *watch) bool { return peer != w && peer.reached }
+	alone := !slices.ContainsFunc(m.watches.byPeers[w.target.Peers], isReached)
+	return kind == rootPage && notFound && alone || m.peerHas(w, kind)
 }
 
 // peerHas reports whether a working peer of w has a feature. It probes those whose result may be outdated,

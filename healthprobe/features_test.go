@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/x509"
 	"errors"
+	"fmt"
 	"sync"
 	"testing"
 	"time"
@@ -134,16 +135,30 @@ func TestMissingRootPageIsExcused(t *testing.T) {
 		n, all := &peerNet{result: map[TargetID]Result{}}, lenientPeers("a", "serves", "explicit", "broken")
 		all[2].Check.Ranges = []StatusRange{{200, 499}}
 		n.set(response(200, "www.test"), "a", "serves", "explicit", "broken")
-		m := n.start(t, Options{ServedSince: func(id TargetID, _ time.Time) bool { return id == "serves" }}, nil, all)
+		responses := func(id TargetID, _ time.Time) (served, notFound bool) { return id == "serves", false }
+		m := n.start(t, Options{ResponsesSince: responses}, nil, all)
 		pass(time.Minute)
 		n.set(response(404, "www.test"), "serves", "explicit", "broken")
 		wantDown(t, m, "after the change", "broken")
-		never := func(TargetID, time.Time) bool { return false }
-		m = n.start(t, Options{StartUnchecked: true, ServedSince: never}, m.Export(), all)
+		never := func(TargetID, time.Time) (served, notFound bool) { return false, false }
+		m = n.start(t, Options{StartUnchecked: true, ResponsesSince: never}, m.Export(), all)
 		if pass(firstSpread + 2*time.Second); m.Verdicts()[1].Health != routing.Down {
 			t.Errorf("soon after a restart: got %+v, want down", m.Verdicts()[1])
 		}
 	})
+}
+
+func TestMissingRootPageWithPrivatePeers(t *testing.T) {
+	for clientsGet404, want := range map[bool]TargetID{true: "localprivate", false: "private"} {
+		clocktest.Bubble(t, func(t *testing.T) {
+			n := &peerNet{result: map[TargetID]Result{"local": response(200, "www.test"), "private": {Reason: ReasonRefused}}}
+			responses := func(TargetID, time.Time) (served, notFound bool) { return false, clientsGet404 }
+			m := n.start(t, Options{ResponsesSince: responses}, nil, lenientPeers("local", "private"))
+			pass(time.Minute)
+			n.set(response(404, "www.test"), "local")
+			wantDown(t, m, fmt.Sprint("clients get 404: ", clientsGet404), want)
+		})
+	}
 }
 
 func TestProbeKeepsTheCertificate(t *testing.T) {

@@ -46,9 +46,9 @@ type Options struct {
 	// LastConnections is like LastQueries, for connections to this node's gateway.
 	LastConnections func() arrivals.Times
 
-	// ServedSince reports whether a target has served a client's request that began after some time. A 404
-	// for / then does not mean that it has lost all pages. It runs with the Monitor's lock held, and may be nil.
-	ServedSince func(TargetID, time.Time) bool
+	// ResponsesSince reports what a target has returned for clients' requests that began after some time. That
+	// shows whether a 404 for / means that it has lost all pages. It runs with the Monitor's lock held, and may be nil.
+	ResponsesSince func(TargetID, time.Time) (served, notFound bool)
 	// StartUnchecked makes Import restore only what the targets' responses used to show, not their health.
 	StartUnchecked bool
 

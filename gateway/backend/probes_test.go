@@ -125,7 +125,8 @@ func TestAddedMemberWaitsForAProbe(t *testing.T) {
 	f.config.Pools = []backend.Pool{{Name: "p", Members: []backend.Member{{Backend: "a"}, {Backend: "b", Priority: 1}}}}
 	all := start(t, f.options())
 	s, began := build(t, all, f.config), time.Now().Add(-time.Second)
-	if s.ServedSince("a", began) {
+	servedSince := func(at time.Time) bool { served, _ := s.ResponsesSince("a", at); return served }
+	if servedSince(began) {
 		t.Error("got a served request before the first")
 	}
 	for _, x := range []struct {
@@ -140,7 +141,7 @@ func TestAddedMemberWaitsForAProbe(t *testing.T) {
 			t.Errorf("%+v: got another member, want %s", x.probes, x.want)
 		}
 	}
-	if !s.ServedSince("a", began) || s.ServedSince("a", time.Now().Add(time.Second)) {
+	if !servedSince(began) || servedSince(time.Now().Add(time.Second)) {
 		t.Error("got the wrong time for the latest served request")
 	}
 }

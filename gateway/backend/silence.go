@@ -1,6 +1,7 @@
 package backend
 
 import (
+	"net/http"
 	"sync/atomic"
 	"time"
 )
@@ -9,7 +10,7 @@ import (
 // flag is written about once for each call of Set.Suspects, so requests do not contend.
 type responsiveness struct {
 	asked, responded atomic.Bool               // since the last call of Set.Suspects
-	served           atomic.Pointer[time.Time] // start of the latest successful request; nil before the first
+	served, notFound atomic.Pointer[time.Time] // start of the latest request that got 2xx or 404, or nil
 
 	waiting bool // the previous period had requests but no response; used only by Set.Suspects
 }
@@ -24,19 +25,25 @@ func raise(flag *atomic.Bool) {
 func (r *responsiveness) noteResponse(status int, began time.Time) {
 	const resolution = 100 * time.Millisecond
 	raise(&r.responded)
-	if last := r.served.Load(); status/100 == 2 && (last == nil || began.Sub(*last) >= resolution) {
-		r.served.Store(new(began))
+	latest := &r.served
+	if status == http.StatusNotFound {
+		latest = &r.notFound
+	} else if status/100 != 2 {
+		return
+	}
+	if last := latest.Load(); last == nil || began.Sub(*last) >= resolution {
+		latest.Store(new(began))
 	}
 }
 
-// ServedSince reports whether a backend has returned a 2xx status for a request that began after some time.
-func (s *Set) ServedSince(name string, since time.Time) bool {
+// ResponsesSince reports whether a backend has returned 2xx, and 404, for requests that began after some time.
+func (s *Set) ResponsesSince(name string, since time.Time) (served, notFound bool) {
 	t, known := s.Find(name)
 	if !known || t.single == nil {
-		return false
+		return false, false
 	}
-	last := t.single.probes.traffic.served.Load()
-	return last != nil && last.After(since)
+	recent := func(at *time.Time) bool { return at != nil && at.After(since) }
+	return recent(t.single.probes.traffic.served.Load()), recent(t.single.probes.traffic.notFound.Load())
 }
 
 // Suspects lists the backends that were sent requests before the previous call and have

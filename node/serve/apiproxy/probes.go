@@ -36,8 +36,8 @@ func (s *Server) openProbes() (err error) {
 			s.scheduleReport()
 		},
 		StartUnchecked: true,
-		ServedSince: func(id healthprobe.TargetID, since time.Time) bool {
-			return s.pipeline.Backends().ServedSince(string(id), since)
+		ResponsesSince: func(id healthprobe.TargetID, since time.Time) (served, notFound bool) {
+			return s.pipeline.Backends().ResponsesSince(string(id), since)
 		},
 	})
 	if err != nil {
