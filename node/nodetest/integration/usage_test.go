@@ -38,12 +38,16 @@ func TestRemovingWhatHasTraffic(t *testing.T) {
 		us.awaitNoSuspects(t)
 		return us.Declare.Plans.Editor.PutPlan(t.Context(), api.Bundle{Document: text}, "", terms)
 	}
-	eu.visit(t, "contoso.gtm.test")
+	wait(t, "a request that eu serves itself", func() bool {
+		_, body, _ := eu.visit(t, "contoso.gtm.test")
+		return body == eu.name
+	})
 	ask(t, eu.Node, "asked.gtm.test.", must[uint16](t)(dnswire.ParseType("TXT")))
 	ask(t, us.Node, "shop.gtm.test.", dnswire.TypeA)
 	must[api.ResolveResult](t)(us.API.Views.Resolve(t.Context(), api.ResolveRequest{Name: "unasked", Type: "TXT"})) // an operator's question is no traffic
 	c.down(t, us)
 	c.up(t, us)
+	c.awaitReachable(t)
 	wait(t, "the other node's traffic", func() bool {
 		check := must[api.PlanCheck](t)(us.Declare.Plans.Status.CheckPlan(t.Context(), api.Bundle{Document: strings.Replace(whole, page, "", 1)}))
 		return strings.Contains(strings.Join(check.Rules, ""), "API page, which had traffic")
