@@ -71,7 +71,7 @@ func (x *exchange) steer() bool {
 			moved = &meters.Moved
 		}
 		moved.Begin(&x.measured, client, x.start, timed)
-		x.measured.CountAlways()
+		x.measured.MovedFrom(&meters.Stayed)
 		x.measured.Describe(route, upload)
 		pinned := x.conn.Pinned() || record.HasConnectionAuth(x.r.Header)
 		if !pinned && x.tryRelay(d, record.Failover{}) {

@@ -43,7 +43,7 @@ func (x *callState) beginAttempt(m *member, now time.Time) *outboundRequest {
 		served = &m.stats.meters.Received
 		a.moved = new(outlier.Request)
 		x.divertedFrom.stats.meters.Moved.Begin(a.moved, steering.Client, now, a.timed)
-		a.moved.CountAlways()
+		a.moved.MovedFrom(&x.divertedFrom.stats.meters.Stayed)
 		a.moved.Describe(steering.Route, steering.Upload)
 		if x.steered() && !x.mayRepeat() {
 			a.diverted = x.divertedFrom.outage()

@@ -47,15 +47,18 @@ type Outlier struct {
 	outlier.State
 	Since   time.Time // start of the phase
 	Applied bool      // the pool has recently served a profile that applies steering
+	Diverts bool      // nothing succeeds at the member, so its requests are diverted; see outlier.Outage
 }
 
 // Avoided reports whether some of the member's requests go to others, or would with `steering: apply`.
-func (o *Outlier) Avoided() bool { return o.Moves() }
+func (o *Outlier) Avoided() bool { return o.Moves() || o.Diverts }
 
 // String describes the decision and its evidence.
 func (o *Outlier) String() string {
 	evidence := o.Evidence("attempts")
 	switch {
+	case o.Diverts && o.Phase != outlier.Avoided:
+		return fmt.Sprintf("pool %s avoids backend %s, because no request succeeds there", o.Pool, o.Backend)
 	case o.Phase == outlier.Undone && o.Strained:
 		return fmt.Sprintf("pool %s uses backend %s again, because the other members became worse", o.Pool, o.Backend)
 	case o.Phase == outlier.Undone:
@@ -102,7 +105,7 @@ func (b *Backends) SetFrozen(frozen bool) { b.frozen.Store(frozen) }
 func (s *Set) Outliers() (out []*Outlier) {
 	for _, g := range s.compared {
 		for _, m := range g.members {
-			if o := m.stats.decision.Load(); o.Phase != outlier.Normal {
+			if o := m.stats.decision.Load(); o.Phase != outlier.Normal || o.Diverts {
 				out = append(out, o)
 			}
 		}
@@ -129,23 +132,31 @@ func (b *Backends) compare(g *group, now time.Time) {
 		c.detector, c.lastUsed = outlier.Detector{}, time.Time{}
 	}
 	for _, m := range g.members {
-		was := m.stats.decision.Load()
-		o := *was
-		o.State, o.Applied = c.detector.State(m.stats.key), applied
-		if o.Phase != was.Phase {
-			o.Since = now
-		}
-		m.stats.slowAfter.Store(int64(c.detector.SlowAfter(m.stats.key)))
-		m.stats.excluded.Store(g.bitsOf(c.detector.Excluded(m.stats.key)))
-		share := 1.0
-		if applied {
-			share = o.Share()
-		}
-		m.stats.valve.Set(share)
-		m.stats.decision.Store(&o)
-		if b.options.OutlierChanged != nil && o.Phase != was.Phase && (o.Avoided() || was.Avoided()) {
-			b.options.OutlierChanged(&o)
-		}
+		b.publish(m, applied, now)
+	}
+}
+
+// publish applies the detector's decision about a member.
+func (b *Backends) publish(m *member, applied bool, now time.Time) {
+	g, c, was := m.group, m.group.comparison, m.stats.decision.Load()
+	o := *was
+	o.State, o.Applied = c.detector.State(m.stats.key), applied
+	failingSince := m.outage().Diverting(&o.State, false, now)
+	o.Diverts = applied && !failingSince.IsZero() && now.Sub(failingSince) >= compareInterval
+	changed := o.Phase != was.Phase || o.Avoided() != was.Avoided()
+	if changed {
+		o.Since = now
+	}
+	m.stats.slowAfter.Store(int64(c.detector.SlowAfter(m.stats.key)))
+	m.stats.excluded.Store(g.bitsOf(c.detector.Excluded(m.stats.key)))
+	share := 1.0
+	if applied {
+		share = o.Share()
+	}
+	m.stats.valve.Set(share)
+	m.stats.decision.Store(&o)
+	if b.options.OutlierChanged != nil && changed && (o.Avoided() || was.Avoided()) {
+		b.options.OutlierChanged(&o)
 	}
 }
 
@@ -179,7 +190,7 @@ func (s *memberStats) countStep(sample *outlier.Sample) {
 		r.Bad, r.Of = r.Bad+c.Bad, r.Of+c.Requests
 	}
 	switch n := s.badSteps.Load(); {
-	case s.decision.Load().Avoided():
+	case s.decision.Load().Moves():
 		s.badSteps.Store(0)
 	case r.Rate() >= badRate:
 		s.badSteps.Store(min(n+1, 2*graceSteps))
@@ -189,6 +200,6 @@ func (s *memberStats) countStep(sample *outlier.Sample) {
 }
 
 // isOutlier reports whether the member's group avoids it.
-func (m *member) isOutlier() bool { return m.stats != nil && m.stats.decision.Load().Avoided() }
+func (m *member) isOutlier() bool { return m.stats != nil && m.stats.decision.Load().Moves() }
 
 func (m *member) outage() *outlier.Outage { return &m.stats.meters.Stayed.Outage }

@@ -27,7 +27,7 @@ type firstAttempt struct {
 	endpoint *endpoint
 	member   *member          // nil unless the target is a pool
 	measured *outlier.Request // nil unless the member is compared with others
-	bound    bool             // see callState.isBound
+	session  bool             // the request may belong to one
 	repeater record.Repeater
 }
 
@@ -55,7 +55,8 @@ func (x *callState) attemptTwice(e *endpoint, m *member, p breaker.Permit, now t
 		res, err := x.attempt(e, m, p, now)
 		return res, false, err
 	}
-	first := firstAttempt{x.original, x.call, x.target, e, m, nil, m != nil && x.isBound(m), x.record.Steering.Repeater}
+	session := x.record.Steering.Session || m != nil && x.isBound(m)
+	first := firstAttempt{x.original, x.call, x.target, e, m, nil, session, x.record.Steering.Repeater}
 	x.race = &race{Context: x.req.Context(), first: first}
 	res, err := x.attempt(e, m, p, now)
 	s := x.endRace(isWorthRepeating(res, err))
@@ -134,7 +135,7 @@ func (x *callState) noteRepeat(s *secondAttempt) {
 func (f *firstAttempt) repeat(stalled bool) *secondAttempt {
 	now, m := time.Now(), f.member
 	needed := f.measured != nil && f.measured.Fail(stalled, now) &&
-		(m.outage().Failing(f.bound, now) || m.stats.decision.Load().AllowsRepeats(f.bound))
+		(m.outage().Failing(f.session, now) || m.stats.decision.Load().AllowsRepeats(f.session))
 	if !f.repeater.BeginRepeat(stalled, needed) {
 		return nil
 	}

@@ -11,7 +11,7 @@ import (
 const waitMemory = 10 * time.Minute
 
 // Stalls tells a stalled request from a long poll or a slow page, by the earlier responses for the same
-// outlier.RouteOf. It is safe for concurrent use, and its zero value is ready to use.
+// route (outlier.RouteOf). It is safe for concurrent use, and its zero value is ready to use.
 type Stalls struct {
 	// promptFrom holds the time from which a wait is unusual, or nil if no response was prompt yet.
 	promptFrom [251]atomic.Pointer[time.Time]
@@ -19,7 +19,7 @@ type Stalls struct {
 }
 
 func (s *Stalls) of(route uint64) *atomic.Pointer[time.Time] {
-	return &s.promptFrom[route%uint64(len(s.promptFrom))]
+	return &s.promptFrom[uint32(route)%uint32(len(s.promptFrom))]
 }
 
 // Responded records a prompt success.

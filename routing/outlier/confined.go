@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Confinement says that a bad result is no evidence about a peer, because it keeps happening to one client
+// Confinement says that a bad result is no evidence about a peer, because it keeps happening to a few clients
 // or one URL while others succeed there.
 type Confinement uint8
 
@@ -26,10 +26,13 @@ const (
 	suspectMemory = 2 * time.Second
 	// maxUnexplained is the number of other bad results since the last success that shows a wider fault.
 	maxUnexplained = 3
-	// A URL stands for the whole service from mainScore on, which takes over 3/4 of the successes.
-	mainScore, maxMainScore, mainPenalty = 8, 24, 3
-	// successMemory is how long a success shows that the peer works.
-	successMemory = 15 * time.Second
+	// maxRun is the number of changing clients that fail without any success until their URL no longer
+	// explains that. Clients ask for nothing else if the first page fails.
+	maxRun = 20
+	// From mainScore on, a route or a URL stands for the whole service. That takes over 3/4 of the
+	// successes for a route, and over half for a URL.
+	mainScore, maxMainScore  = 8, 24
+	routePenalty, urlPenalty = 3, 1
 )
 
 // The kinds of bad result. Each has its own suspects.
@@ -40,17 +43,33 @@ const (
 	kindCount
 )
 
-// confiner finds the one client and the one URL that explain their own bad results.
-type confiner struct {
-	mu            sync.Mutex
-	clients, urls keyHistory
-	worked        [64]uint64 // a bit set of the routes that have succeeded
-	mainURL       candidate
+// The ways to identify the target of a request.
+const (
+	byRoute = iota
+	byURL
+)
+
+type targetKeys [2]uint64
+
+func (r *Request) targetKeys() targetKeys {
+	target := r.route.Load()
+	return targetKeys{byRoute: uint64(uint32(target)), byURL: target}
 }
 
-// keyHistory summarizes the results by client or by URL.
-type keyHistory struct {
+// confiner finds the clients, the one route and the one URL that explain their own bad results.
+type confiner struct {
+	mu         sync.Mutex
+	clients    clientHistory
+	targets    [len(targetKeys{})]targetHistory
+	worked     routeSet       // those that have succeeded
+	runs       [kindCount]int // see maxRun
+	lastClient uint64         // of a bad result
+}
+
+// targetHistory summarizes the results by route or by URL.
+type targetHistory struct {
 	suspects [kindCount]suspect
+	main     candidate // of the successes
 	// last and other are the two different keys that have succeeded most recently.
 	last, other keySuccess
 }
@@ -62,7 +81,8 @@ type keySuccess struct {
 
 type suspect struct {
 	candidate
-	at          time.Time // of its latest bad result
+	since, at   time.Time // of its first and latest bad result
+	confined    bool      // its latest bad result was no evidence
 	unexplained int       // bad results of other keys since the last success
 }
 
@@ -86,19 +106,26 @@ func (c *confiner) succeeded(r *Request, now time.Time) {
 	}
 	defer c.mu.Unlock()
 	c.clients.succeeded(r.client, now)
-	route := r.route.Load()
-	c.urls.succeeded(route, now)
-	c.mainURL.vote(route, maxMainScore, mainPenalty)
-	word, bit := c.workedBit(route)
-	*word |= bit
+	keys := r.targetKeys()
+	c.targets[byRoute].succeeded(keys[byRoute], routePenalty, now)
+	c.targets[byURL].succeeded(keys[byURL], urlPenalty, now)
+	c.runs = [kindCount]int{}
+	c.worked.add(keys[byRoute])
 }
 
-func (c *confiner) workedBit(route uint64) (word *uint64, bit uint64) {
-	i := route % 4093 // a prime, because the low bits of the hash are weak
-	return &c.worked[i/64], 1 << (i % 64)
+// routeSet is a bit set. Its size is a prime, because the low bits of the hash are weak.
+type routeSet [64]uint64
+
+const routeSetSize = 4093
+
+func (s *routeSet) add(route uint64) { s[route%routeSetSize/64] |= 1 << (route % routeSetSize % 64) }
+
+func (s *routeSet) has(route uint64) bool {
+	return s[route%routeSetSize/64]&(1<<(route%routeSetSize%64)) != 0
 }
 
-func (h *keyHistory) succeeded(key uint64, now time.Time) {
+func (h *targetHistory) succeeded(key uint64, mainPenalty int, now time.Time) {
+	h.main.vote(key, maxMainScore, mainPenalty)
 	if key != h.last.key {
 		h.other = h.last
 	}
@@ -106,7 +133,7 @@ func (h *keyHistory) succeeded(key uint64, now time.Time) {
 	for i := range h.suspects {
 		s := &h.suspects[i]
 		if s.unexplained = 0; s.key == key {
-			s.score = max(0, s.score-1)
+			s.score, s.confined = max(0, s.score-1), false
 		}
 	}
 }
@@ -115,45 +142,83 @@ func (h *keyHistory) succeeded(key uint64, now time.Time) {
 func (c *confiner) judge(r *Request, kind int, now time.Time) (_ Confinement, suspected bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	route := r.route.Load()
-	isMain := c.mainURL.key == route && c.mainURL.score >= mainScore
-	if isMain { // it stays so while it fails
-		c.mainURL.vote(route, maxMainScore, 0)
+	if r.client != c.lastClient {
+		c.lastClient, c.runs[kind] = r.client, c.runs[kind]+1
 	}
-	byClient := c.clients.mayExplain(kind, r.client, now.Add(-successMemory))
-	byURL := !isMain && c.urls.mayExplain(kind, route, time.Time{})
-	word, bit := c.workedBit(route)
-	// What one suspect may explain counts neither for nor against the other.
-	switch client, url := &c.clients.suspects[kind], &c.urls.suspects[kind]; {
-	case byClient && (!byURL || client.score >= url.score):
-		return client.confirm(OneClient, now)
-	case byURL:
-		return url.confirm(OneURL, now)
-	case *word&bit == 0 && now.Sub(c.urls.last.at) < successMemory && url.unexplained < maxUnexplained:
-		return OneURL, true // it has never worked, so it cannot show that the peer has become worse
+	keys := r.targetKeys()
+	excused, s := c.isExcused(keys[byRoute], r.client, kind), c.bestSuspect(keys, kind)
+	// What one suspect may explain counts neither for nor against the others.
+	switch score := c.clients.explains(r.client, kind, now); {
+	case score > 0 && (s == nil || score >= s.score):
+		if c.clients.failed(r.client, kind, now); score+1 >= confinedScore {
+			return OneClient, true
+		}
+		suspected = true
+	case s != nil:
+		s.add(s.key, now)
+		suspected = s.unexplained < maxUnexplained
+		if s.confined = suspected && s.score >= confinedScore; s.confined {
+			return OneURL, true
+		}
 	default:
-		client.add(r.client, now)
-		url.add(route, now)
+		c.clients.failed(r.client, kind, now)
+		c.addSuspects(keys, kind, excused, now)
 	}
-	return NotConfined, false
+	if excused {
+		return OneURL, true
+	}
+	return NotConfined, suspected
 }
 
-// mayExplain reports whether a bad result is that of the suspect, and another key has succeeded after a time.
-func (h *keyHistory) mayExplain(kind int, key uint64, after time.Time) bool {
-	s, other := &h.suspects[kind], h.last
-	if other.key == key {
-		other = h.other
+// bestSuspect returns the route or URL that is most likely to explain a bad result, or nil.
+func (c *confiner) bestSuspect(keys targetKeys, kind int) (best *suspect) {
+	for by, key := range keys {
+		h := &c.targets[by]
+		if h.main.key == key && h.main.score >= mainScore {
+			h.main.vote(key, maxMainScore, 0) // it stays the main one while it fails
+			continue
+		}
+		s, other := &h.suspects[kind], h.last
+		if other.key == key {
+			other = h.other
+		}
+		othersWork := !other.at.IsZero() && (c.runs[kind] < maxRun || other.at.Sub(s.since) > suspectMemory)
+		if s.key == key && othersWork && (best == nil || s.score > best.score) {
+			best = s
+		}
 	}
-	return s.key == key && other.at.After(after)
+	return best
 }
 
-// confirm counts a bad result of the suspect, and returns the results of judge.
-func (s *suspect) confirm(c Confinement, now time.Time) (_ Confinement, suspected bool) {
-	s.add(s.key, now)
-	if suspected = s.unexplained < maxUnexplained; !suspected || s.score < confinedScore {
-		c = NotConfined
+// addSuspects counts a bad result that no suspect explains. One that is excused replaces only idle suspects.
+func (c *confiner) addSuspects(keys targetKeys, kind int, excused bool, now time.Time) {
+	for by, key := range keys {
+		if s := &c.targets[by].suspects[kind]; !excused {
+			s.add(key, now)
+		} else if now.Sub(s.at) > suspectMemory {
+			*s = suspect{candidate: candidate{key, 1}, since: now, at: now, unexplained: s.unexplained}
+		}
 	}
-	return c, suspected
+}
+
+// isExcused reports whether a route has never worked, so that it cannot show that the peer has become worse.
+func (c *confiner) isExcused(route, client uint64, kind int) bool {
+	wider := c.runs[kind] >= maxRun || c.targets[byRoute].suspects[kind].unexplained >= maxUnexplained
+	return !c.worked.has(route) && !wider && c.clients.otherHasSucceeded(client)
+}
+
+// confines is like judge for a request that was moved away from the peer. It records nothing.
+func (c *confiner) confines(r *Request, kind int, now time.Time) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	keys := r.targetKeys()
+	for by, key := range keys {
+		if s := &c.targets[by].suspects[kind]; s.key == key && s.confined {
+			return true
+		}
+	}
+	neverWorked := !c.worked.has(keys[byRoute]) && c.worked != routeSet{}
+	return neverWorked || c.clients.explains(r.client, kind, now) >= confinedScore
 }
 
 func (s *suspect) add(key uint64, now time.Time) {
@@ -162,32 +227,37 @@ func (s *suspect) add(key uint64, now time.Time) {
 			s.score = 0
 		}
 	}
-	if s.vote(key, maxScore, 1); key == s.key {
-		s.at = now
+	if s.vote(key, maxScore, 1); key != s.key {
+		return
+	}
+	if s.at, s.confined = now, false; s.score == 1 {
+		s.since = now
 	}
 }
 
-// RouteOf hashes the path of a URL and the names of its query parameters. Parts with digits are left out,
-// because they are often IDs.
+// RouteOf hashes a URL. The lower half stands for its route: the path and the names of the query parameters,
+// without the parts that contain digits, because those are often IDs.
 func RouteOf(u *url.URL) uint64 {
-	const fnvOffset, fnvPrime = 14695981039346656037, 1099511628211
-	hash := uint64(fnvOffset)
-	add := func(part string) {
-		next := hash
+	const fnvOffset, fnvPrime = 2166136261, 16777619
+	route, whole := uint32(fnvOffset), uint32(fnvOffset)
+	add := func(part string, isName bool) {
+		next := route
 		for _, c := range []byte(part) {
-			if next = (next ^ uint64(c)) * fnvPrime; c >= '0' && c <= '9' {
-				next = hash
-				break
-			}
+			next, whole = (next^uint32(c))*fnvPrime, (whole^uint32(c))*fnvPrime
+			isName = isName && (c < '0' || c > '9')
 		}
-		hash = next * fnvPrime
+		if isName {
+			route = next
+		}
+		route, whole = route*fnvPrime, whole*fnvPrime
 	}
 	for segment := range strings.SplitSeq(u.Path, "/") {
-		add(segment)
+		add(segment, true)
 	}
 	for parameter := range strings.SplitSeq(u.RawQuery, "&") {
-		name, _, _ := strings.Cut(parameter, "=")
-		add(name)
+		name, value, _ := strings.Cut(parameter, "=")
+		add(name, true)
+		add(value, false)
 	}
-	return hash
+	return uint64(whole)<<32 | uint64(route)
 }

@@ -77,7 +77,9 @@ type loop struct {
 	servers []*server
 	clients int
 	options Options
-	pending []*pending
+
+	pollsHaveURL bool // otherwise all requests have the same one
+	pending      []*pending
 }
 
 // eachSeed runs a test with several seeds, on servers with the given request rates.
@@ -90,7 +92,7 @@ func eachSeed(t *testing.T, rates []float64, test func(*testing.T, *loop)) {
 }
 
 func newLoop(t *testing.T, seed uint64, rates []float64) *loop {
-	l := &loop{t: t, rng: rand.New(rand.NewPCG(seed, 1)), start: time.Unix(1e9, 0), clients: 50}
+	l := &loop{t: t, rng: rand.New(rand.NewPCG(seed, 1)), start: time.Unix(1e9, 0), clients: 50, pollsHaveURL: seed%2 == 1}
 	l.clock = l.start
 	for _, rate := range rates {
 		l.servers = append(l.servers, &server{rate: rate, latency: 20 * time.Millisecond, share: 1})
@@ -197,8 +199,13 @@ func (l *loop) request(origin int, poison bool, now time.Time) {
 		at.meters.Stayed.Begin(&r.direct, client, now, true)
 	} else {
 		from.meters.Moved.Begin(&r.relayed, client, now, true)
+		r.relayed.MovedFrom(&from.meters.Stayed)
 		at.meters.Received.Begin(&r.direct, client, now, true)
 		took += relayTime
+	}
+	if expected && result == Cancelled && l.pollsHaveURL {
+		r.direct.Describe(1, nil)
+		r.relayed.Describe(1, nil)
 	}
 	if took >= clientTimeout {
 		result, took = Cancelled, clientTimeout

@@ -5,6 +5,7 @@ import (
 	"math"
 	"net/http"
 	"net/netip"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -73,12 +74,12 @@ func (m *Meter) SlowAfter() time.Duration {
 	return cmp.Or(time.Duration(m.slowAfter.Load()), defaultSlowAfter)
 }
 
-// StallAfter returns how long a request waits before it has stalled. That is sooner once the peer is failing.
+// StallAfter returns how long a request waits for a second attempt. That is shorter once the peer is failing.
 func (m *Meter) StallAfter(now time.Time) time.Duration {
 	if m.Outage.Failing(false, now) {
 		return max(longWait, 2*m.SlowAfter())
 	}
-	return stallAfter(m.SlowAfter())
+	return max(pauseTime, stallAfter(m.SlowAfter()))
 }
 
 // meterGroup counts the requests of one group of clients.
@@ -106,7 +107,8 @@ type Request struct {
 	counted    marks
 	judged     marks // as counted, but also if the marks were no evidence
 	confined   Confinement
-	suspected  bool // see confiner.judge
+	suspected  bool   // see confiner.judge
+	origin     *Meter // see MovedFrom
 	delegate   Delegate
 	// upload is written only by the goroutine of the request, which can therefore read it without the lock.
 	upload       Upload
@@ -206,15 +208,18 @@ func (m *Meter) Begin(r *Request, client netip.Addr, now time.Time, timed bool) 
 func (m *Meter) Count(result Result, client netip.Addr, now time.Time) {
 	var r Request
 	m.Begin(&r, client, now, false)
-	r.CountAlways()
+	r.group.mu.Lock()
+	r.judged = ^marks(0)
+	r.group.mu.Unlock()
 	r.End(result, now)
 }
 
-// CountAlways makes a bad result count even if it is confined. A move must harm nobody.
-func (r *Request) CountAlways() {
+// MovedFrom makes a bad result count unless it is confined at the peer that the request has left. Both sides of a
+// comparison then leave out the same requests, and harm that a move does to one URL is noticed.
+func (r *Request) MovedFrom(origin *Meter) {
 	r.group.mu.Lock()
 	defer r.group.mu.Unlock()
-	r.judged = ^marks(0)
+	r.origin = origin
 }
 
 // clientKey returns an IPv4 address or an IPv6 /64 as a number.
@@ -272,17 +277,17 @@ func (r *Request) Fail(stalled bool, now time.Time) bool {
 func (r *Request) judge(m marks, now time.Time) bool {
 	const hard = isFailed | isStalled
 	added, counted, suspected := m&^r.judged, r.judged&hard != 0, false
+	kind := slices.IndexFunc([]marks{kindFailed: isFailed, kindSlow: isBad, kindRejected: isRejected},
+		func(m marks) bool { return added&m != 0 })
 	switch r.judged |= m; {
-	case r.confined != NotConfined:
-	case added&isFailed != 0:
-		r.confined, suspected = r.meter.confiner.judge(r, kindFailed, now)
-	case added&isBad != 0:
-		r.confined, suspected = r.meter.confiner.judge(r, kindSlow, now)
-	case added&isRejected != 0:
-		r.confined, suspected = r.meter.confiner.judge(r, kindRejected, now)
+	case r.confined != NotConfined, kind < 0:
+	case r.origin == nil:
+		r.confined, suspected = r.meter.confiner.judge(r, kind, now)
+	case kind != kindRejected && r.origin.confiner.confines(r, kind, now):
+		r.confined = OneURL
 	}
 	if r.suspected = r.suspected || suspected; !r.suspected && !counted && added&hard != 0 {
-		r.meter.Outage.failed(added&isFailed == 0, now)
+		r.meter.Outage.failed(added&isFailed == 0, r.age(now), now)
 	}
 	return r.confined == NotConfined
 }

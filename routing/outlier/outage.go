@@ -13,8 +13,11 @@ const (
 	// is added to minStreak, up to maxStreak.
 	maxStreak    = 10
 	streakMemory = time.Minute
-	// If requests only stall, the peer may be pausing. Those of sessions wait until the streak is pauseTime old.
-	pauseTime = 5 * time.Second
+	// A streak ends after streakTimeout without a failure.
+	streakTimeout = 30 * time.Second
+	// If requests only stall, the peer may be pausing, as for a garbage collection. It is not failing until the
+	// first has waited for pauseTime, or sessionPauseTime as far as sessions are concerned.
+	pauseTime, sessionPauseTime = 3500 * time.Millisecond, 7 * time.Second
 	// Requests are diverted once minRescues second attempts have succeeded. Unless the Detector has begun a
 	// move, the latest must be younger than rescueMemory.
 	minRescues   = 2
@@ -32,19 +35,21 @@ type Outage struct {
 	streak atomic.Int32
 
 	mu                        sync.Mutex
-	began                     time.Time // of the streak
-	errors, rescues, refusals int       // in the streak
+	began, failedAt           time.Time     // the first and the latest failure of the streak
+	waited                    time.Duration // by the first request, when the streak began
+	errors, rescues, refusals int           // in the streak
 	rescuedAt, testedAt       time.Time
 	ended                     [maxStreak - minStreak]time.Time // when a streak longer than the index last ended
 }
 
-func (o *Outage) failed(stalled bool, now time.Time) {
+func (o *Outage) failed(stalled bool, waited time.Duration, now time.Time) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.streak.Load() == 0 {
-		o.began, o.errors, o.rescues, o.refusals = now, 0, 0, 0
+	if o.streak.Load() == 0 || now.Sub(o.failedAt) > streakTimeout {
+		o.streak.Store(0)
+		o.began, o.waited, o.errors, o.rescues, o.refusals = now, waited, 0, 0, 0
 	}
-	if !stalled {
+	if o.failedAt = now; !stalled {
 		o.errors++
 	}
 	o.streak.Store(min(o.streak.Load()+1, maxStreak))
@@ -77,7 +82,12 @@ func (o *Outage) Failing(session bool, now time.Time) bool {
 			needed++
 		}
 	}
-	return o.streak.Load() >= needed && (!session || o.errors >= minStreak || now.Sub(o.began) >= pauseTime)
+	lasts := o.streak.Load() >= needed && now.Sub(o.failedAt) <= streakTimeout
+	pause := pauseTime
+	if session {
+		pause = sessionPauseTime
+	}
+	return lasts && (o.errors >= minStreak || o.waited+now.Sub(o.began) >= pause)
 }
 
 // Doubted reports whether the latest request has failed or stalled.

@@ -84,7 +84,7 @@ func stageAt(n int) stage {
 
 // Evidence describes the measurements behind a decision. what names the things that were counted.
 func (s State) Evidence(what string) string {
-	symptom := "failed"
+	symptom := "failed or stalled"
 	if s.Cause == Slow {
 		symptom = "were slow or failed"
 	}
