@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"meridian/internal/success"
 	"meridian/routing"
 )
 
@@ -22,6 +23,8 @@ const (
 	// minLoss is a fraction of the requests diverted from the drilled location. If more than this
 	// fraction never arrives elsewhere, that is a regression.
 	minLoss = 2.0 / 3
+	// exactScale is the scale of an expected value that is practically free of chance.
+	exactScale = 0.001
 )
 
 // Comparison compares a request count during the drill with the time before it. It finds
@@ -164,16 +167,36 @@ func compareRise(m Measure, all, own, incoming traffic, moved float64) Compariso
 	growth := all.during(TotalRequests) / max(1, all.before(TotalRequests))
 	scale := max(own.timeScale(), growth, requests/max(1, own.before(TotalRequests)+incoming.before(TotalRequests)))
 	expected := scale * failedBefore
-	// Estimate the variance of counted - expected, assuming that the drill had no effect.
-	variance := (failedBefore + counted) * scale * max(own.dispersion(m), incoming.dispersion(m))
-	noise := own.noise(expected, variance)
 	// Even without a baseline, it is a regression if most requests are rejected or abandoned.
-	if failedBefore < minChange || own.before(TotalRequests) < requests {
-		noise = min(noise, requests/2) // cap the tolerance, because too little data from before the drill inflates it
+	noBaseline := failedBefore < minChange || own.before(TotalRequests) < requests
+	burst := max(own.dispersion(m), incoming.dispersion(m))
+	significant := func(excess float64) bool {
+		return noBaseline && excess >= requests/2 ||
+			clearlyMore((expected+excess-own.drift()*expected)/burst, expected/burst, scale)
 	}
+	worse := isRegression(counted-expected, requests, moved, significant)
+	return newComparison(m, requests, counted, expected, worse)
+}
 
-	rise := increaseTest{Excess: counted - expected, Noise: noise, Requests: requests, Affected: moved}
-	return newComparison(m, requests, counted, expected, rise.Excess >= minChange && rise.Worse())
+// isRegression reports whether an excess of bad requests is significant and large enough to matter. affected is
+// the number of requests that the drill moved. If those could be noticed, the other requests cannot hide them.
+func isRegression(excess, requests, affected float64, significant func(excess float64) bool) bool {
+	matters := excess >= success.MinRise*requests ||
+		affected > 0 && excess >= success.MinRise*affected && significant(affected)
+	return excess >= minChange && matters && significant(excess)
+}
+
+// clearlyMore reports whether a count exceeds its expected value by more than chance explains. That value is
+// an earlier count multiplied by scale, so it is less certain if scale is large.
+func clearlyMore(count, expected, scale float64) bool {
+	scale = max(scale, exactScale)
+	return success.Fewer(expected/scale, count, 1/scale, success.Evident)
+}
+
+// clearlyFewer is the opposite of clearlyMore. It needs more evidence, because clients also pause by themselves.
+func clearlyFewer(count, expected, scale float64) bool {
+	scale = max(scale, exactScale)
+	return success.Fewer(count, expected/scale, scale, success.Certain)
 }
 
 // compareTotal checks whether the total number of requests dropped during the drill. A drop
@@ -183,23 +206,25 @@ func compareRise(m Measure, all, own, incoming traffic, moved float64) Compariso
 // minLoss of that has not arrived elsewhere.
 func compareTotal(all, drilled traffic, moved float64) Comparison {
 	counted, expected := all.during(TotalRequests), all.projected(TotalRequests)
-	noise := all.noise(expected, expected*(1+all.timeScale())*all.dispersion(TotalRequests))
+	burst := all.dispersion(TotalRequests)
+	significant := func(loss float64) bool {
+		return clearlyFewer((expected-loss+all.drift()*expected)/burst, expected/burst, all.timeScale())
+	}
 	lost := expected - counted
 	left := drilled.projected(TotalRequests) - drilled.during(TotalRequests)
-	matters := lost > expected/2 || left > max(noise, moved/2) && lost > minLoss*left
+	matters := lost > expected/2 || left > moved/2 && significant(left) && lost > minLoss*left
 	enough := all.from-all.start >= minBaseline
-	return newComparison(TotalRequests, counted, counted, expected, enough && lost >= minChange && lost > noise && matters)
+	worse := enough && lost >= minChange && significant(lost) && matters
+	return newComparison(TotalRequests, counted, counted, expected, worse)
 }
 
 func newComparison(m Measure, requests, counted, expected float64, worse bool) Comparison {
 	return Comparison{Measure: m, Requests: whole(requests), Counted: whole(counted), Expected: whole(expected), Worse: worse}
 }
 
-// noise returns how far a count may differ from its expected value and still be normal. It allows
-// for random variation and for gradual changes in traffic.
-func (g traffic) noise(expected, variance float64) float64 {
-	drift := min(minDrift+driftPerMinute*g.to.Since(g.from).Minutes(), maxDrift)
-	return chance(variance) + drift*expected
+// drift returns the fraction by which a count may differ from its expected value because traffic changes gradually.
+func (g traffic) drift() float64 {
+	return min(minDrift+driftPerMinute*g.to.Since(g.from).Minutes(), maxDrift)
 }
 
 // sentToUncounted reports whether clients may have been sent to a location without

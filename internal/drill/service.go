@@ -2,6 +2,7 @@ package drill
 
 import (
 	"math"
+	"slices"
 
 	"meridian/routing"
 )
@@ -121,24 +122,25 @@ func (s *serviceTraffic) excess(column int, r results) float64 {
 // worse reports whether a kind of bad request was clearly more frequent between two points than before.
 func (s *serviceTraffic) worse(column, from, to int) bool {
 	r := s.points[to].minus(s.points[from])
-	rise := increaseTest{Excess: s.excess(column, r), Requests: r.requests()}
-	if rise.Excess < minChange || column == colRejected && !s.rejectsClients(r) {
+	excess := s.excess(column, r)
+	if excess < minChange || column == colRejected && !s.rejectsClients(r) {
 		return false
 	}
-	if column != colLocal {
-		rise.Noise = min(chance((s.before[column]+r[column])*s.scale(r)), r.requests()/2)
+	var margin, affected float64
+	expected := r[column] - excess
+	if expected > 0 { // many periods are tested, so chance gets more room
+		margin = minChange + min(expected, r.requests()-expected)/5
 	}
-	if expected := r[column] - rise.Excess; expected > 0 { // many periods are tested, so chance gets more room
-		rise.Noise += minChange + min(expected, r.requests()-expected)/5
-	}
-	if s.partial { // the baseline may lack the usual failures of the clients that moved
-		rise.Noise = max(rise.Noise, r.requests()/3)
-	}
-	firstHalf := s.excess(column, s.points[(from+to)/2].minus(s.points[from])) / rise.Excess
+	firstHalf := s.excess(column, s.points[(from+to)/2].minus(s.points[from])) / excess
 	if lasting := r[colTime] >= float64(recentBaseline) && math.Abs(firstHalf-0.5) < 0.25; lasting {
-		rise.Affected = s.steady * r[colTime]
+		affected = s.steady * r[colTime]
 	}
-	return rise.Worse()
+	return isRegression(excess, r.requests(), affected, func(n float64) bool {
+		if s.partial && n < r.requests()/3 { // the baseline may lack the usual failures of the clients that moved
+			return false
+		}
+		return column == colLocal || n-margin >= r.requests()/2 || clearlyMore(expected+n-margin, expected, s.scale(r))
+	})
 }
 
 // rejectsClients reports whether rejections took the place of successes, unlike those of scanners.
@@ -146,15 +148,15 @@ func (s *serviceTraffic) worse(column, from, to int) bool {
 func (s *serviceTraffic) rejectsClients(r results) bool {
 	scale := r[colTime] / max(1, s.before[colTime])
 	expected, got := s.before.successes()*scale, r.successes()+r[colLate]
-	fall, noise := expected-got, chance(expected*(1+scale))
-	replaced := got == 0 && expected >= minChange || fall > noise+expected/10
+	replaced := got == 0 && expected >= minChange || clearlyFewer(got+expected/10, expected, scale)
 	knownPaths := s.excess(colDoubtful, r) < s.excess(colRejected, r)/2
 	if s.partial {
 		return knownPaths
 	}
 	moved := max(s.before[colDrilled]-s.before[colLate], s.before[colLocal]) * scale * s.timeline.Spec.Portion()
 	hidden := moved > 0 && moved < expected/5
-	return replaced || knownPaths && (hidden || fall > max(noise, min(moved, s.excess(colRejected, r))/2))
+	fell := clearlyFewer(got, expected, scale) && expected-got > min(moved, s.excess(colRejected, r))/2
+	return replaced || knownPaths && (hidden || fell)
 }
 
 // peak returns the point at which a score is highest, counting from an earlier point.
@@ -222,7 +224,8 @@ func (s *serviceTraffic) lastRefused() (end Stamp, over bool) {
 // servedAsBefore reports whether hardly any successes are missing, so that refused requests are additional ones.
 func (s *serviceTraffic) servedAsBefore(r results) bool {
 	expected, moved := s.before.successes()*r[colTime]/max(1, s.before[colTime]), s.steady*r[colTime]
-	return moved > 0 && expected-r.successes()+chance(max(0, expected-moved)) < maxStragglers*moved
+	others, spare := max(0, expected-moved), maxStragglers*moved-(expected-r.successes())
+	return moved > 0 && clearlyMore(others+spare, others, exactScale)
 }
 
 // absence reports whether the drilled location's traffic is missing since its DNS answers expired,
@@ -231,16 +234,15 @@ func (s *serviceTraffic) absence() (missing, resolving bool) {
 	r := s.between(min(s.To, max(s.expiry, (s.From+s.To)/2)), s.To)
 	moved, expected := s.steady*r[colTime], s.before.rate(colArrivals)*r[colTime]
 	lost, others := expected-r[colArrivals], max(0, expected-s.before.rate(colDrilled)*r[colTime])
-	noise := chance(expected+others*s.scale(r)) + others/10
-	return moved >= minChange && lost > max(noise, minLoss*moved), r.rate(colAnswers) > s.before.rate(colAnswers)/3
+	fell := clearlyFewer(r[colArrivals]+others/10, expected, s.scale(r)*others/max(1, expected))
+	return moved >= minChange && lost > minLoss*moved && fell, r.rate(colAnswers) > s.before.rate(colAnswers)/3
 }
 
 // arrived reports whether the other locations received more clients than before, at least for a time.
 func (s *serviceTraffic) arrived() bool {
 	usual := s.before.rate(colArrivals) - s.before.rate(colDrilled)
-	gain := func(r results) float64 {
-		expected := usual * r[colTime]
-		return r[colArrivals] - r[colDrilled] - expected - chance(expected*(1+s.scale(r)))
-	}
-	return gain(s.peak(0, gain)) >= fewRequests
+	return slices.ContainsFunc(s.points, func(r results) bool {
+		got, expected := r[colArrivals]-r[colDrilled], usual*r[colTime]
+		return got >= expected+fewRequests && (usual <= 0 || clearlyMore(got, expected, s.scale(r)))
+	})
 }

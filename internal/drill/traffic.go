@@ -95,7 +95,7 @@ func (g traffic) projected(m Measure) float64 {
 
 // dispersion measures how bursty the traffic was before the drill, as a variance-to-mean ratio. The
 // ratio is 1 for independent requests and greater for bursts. Several interval lengths are tried,
-// because short intervals miss slow variations.
+// because short intervals miss slow variations. Counts are divided by it before a test of significance.
 func (g traffic) dispersion(m Measure) float64 {
 	const minIntervals = 3
 	out := 1.0
