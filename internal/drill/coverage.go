@@ -29,7 +29,7 @@ func (t *Timeline) incomplete(spans []span) []string {
 		}
 		observed = observed || l.Location == t.Spec.Location
 		_, until := spans[i].settled()
-		if gap, restarted := l.first(Gap); restarted && gap.At <= until {
+		if gap := l.first(Gap); gap.happened() && gap.At <= until {
 			out = append(out, fmt.Sprintf("gateway %s restarted during the drill", l.Node))
 		}
 	}

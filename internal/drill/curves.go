@@ -47,7 +47,7 @@ func failed(l NodeLog, s Sample) map[routing.LocationName]uint64 {
 
 // curves builds a time series for each location by summing the given counter over all nodes. The
 // intervals are aligned with decided, the start of the drill. how describes the measurement method
-// for the report.
+// for the report. Locations whose counts are all zero are omitted.
 func (t *Timeline) curves(decided Moment, of counter, how string) Curves {
 	if !decided.Known {
 		return Curves{How: "no node recorded the drill"}
@@ -57,37 +57,25 @@ func (t *Timeline) curves(decided Moment, of counter, how string) Curves {
 	c := Curves{How: how, Step: RoundStep(to.Since(from), maxPoints)}
 	step := Stamp(c.Step.Milliseconds())
 	edge := origin - (max(0, origin-from)+step-1)/step*step
-	counts := map[routing.LocationName][]uint64{}
-	for n := 0; edge < to; n++ {
-		for name, v := range t.sumBetween(edge, edge+step, of) {
-			skipped := make([]uint64, n-len(counts[name])) // the steps in which it had no count
-			counts[name] = append(append(counts[name], skipped...), v)
+	rows := map[routing.LocationName][]uint64{}
+	c.Totals = make([]uint64, (to-edge+step-1)/step)
+	for i := range c.Totals {
+		for name, n := range t.sumBetween(edge, edge+step, of) {
+			if rows[name] == nil {
+				rows[name] = make([]uint64, len(c.Totals))
+			}
+			rows[name][i] = n
+			c.Totals[i] += n
 		}
 		edge += step
 		c.At = append(c.At, edge.Since(origin))
 	}
-	c.fill(counts)
+	for _, name := range slices.Sorted(maps.Keys(rows)) {
+		if total(rows[name]) > 0 {
+			c.Locations, c.Counts = append(c.Locations, name), append(c.Counts, rows[name])
+		}
+	}
 	return c
-}
-
-// fill sets c.Locations, c.Counts and c.Totals from the time series of each location. It omits
-// locations whose counts are all zero.
-func (c *Curves) fill(counts map[routing.LocationName][]uint64) {
-	c.Totals = make([]uint64, len(c.At))
-	for name, row := range counts {
-		if total(row) > 0 {
-			c.Locations = append(c.Locations, name)
-		}
-	}
-	slices.Sort(c.Locations)
-	for _, name := range c.Locations {
-		row := make([]uint64, len(c.At))
-		copy(row, counts[name])
-		c.Counts = append(c.Counts, row)
-		for i, v := range row {
-			c.Totals[i] += v
-		}
-	}
 }
 
 // sumBetween sums the counts of all nodes in (from, to].

@@ -82,20 +82,19 @@ func (t *Timeline) detection(decided Moment, spans []span) Detection {
 		return out
 	}
 	const undetected = "no node marked the location as down"
-	s, ok := t.earliest(Detected)
-	out.First = newMoment(decided, s, ok, "when the first node started to treat the location as down", undetected)
-	s, ok = t.latestOfFirst(Detected)
-	out.Last = newMoment(decided, s, ok, "when the last node that detected the outage started to treat the location as down", undetected)
-	s, ok = t.latest(Detected)
-	out.Complete = newMoment(decided, s, ok, "when the last node had detected the outage for the last profile", undetected)
+	out.First = newMoment(decided, t.earliest(Detected),
+		"when the first node started to treat the location as down", undetected)
+	out.Last = newMoment(decided, t.latestOfFirst(Detected),
+		"when the last node that detected the outage started to treat the location as down", undetected)
+	out.Complete = newMoment(decided, t.latest(Detected),
+		"when the last node had detected the outage for the last profile", undetected)
 	for _, l := range t.Nodes {
-		_, applied := l.first(Applied)
-		if _, detected := l.first(Detected); ok && applied && !detected {
+		if out.First.Known && l.has(Applied) && !l.has(Detected) {
 			out.Complete = Moment{How: "node " + l.Node + " did not mark the location as down"}
 		}
 	}
-	s, ok = t.latest(Recovered)
-	out.Recovered = newMoment(decided, s, ok, "when the last node that detected the recovery started to treat the location as up",
+	out.Recovered = newMoment(decided, t.latest(Recovered),
+		"when the last node that detected the recovery started to treat the location as up",
 		"no node detected a recovery while the drill was being recorded")
 	return out
 }

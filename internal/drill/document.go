@@ -186,13 +186,11 @@ func (c curve) sparkline() string {
 	levels := []rune(" ▁▂▃▄▅▆▇█")
 	var out []rune
 	for _, i := range spreadIndexes(len(c.Points), sparklineWidth) {
-		pt := c.Points[i]
-		switch {
-		case !pt.Known:
-			out = append(out, ' ')
-		default:
-			out = append(out, levels[max(1, min(8, int(pt.Y*8+.5)))])
+		level := 0
+		if pt := c.Points[i]; pt.Known {
+			level = max(1, min(8, int(pt.Y*8+.5)))
 		}
+		out = append(out, levels[level])
 	}
 	return string(out)
 }

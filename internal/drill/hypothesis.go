@@ -3,6 +3,7 @@ package drill
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -42,19 +43,20 @@ const signalBy = "signal "
 // evaluateHypothesis checks each claim of the drill's hypothesis and returns the overall result.
 // The worst claim decides it, in the order NotMet, NotMeasurable, Met.
 func evaluateHypothesis(r *Report) (Verdict, []Clause) {
-	list := []Clause{}
-	for _, claim := range []func(*Report) (Clause, bool){rateClause, errorsClause, shiftClause, p99Clause} {
-		if c, stated := claim(r); stated {
-			list = append(list, r.requireFullDuration(r.requireFullCounts(c)))
+	var list []Clause
+	for _, c := range r.requestClauses() {
+		if c.Verdict == Met && len(r.Incomplete) > 0 { // the requests that were not counted may violate it
+			c.Verdict, c.Measured, c.Why = NotMeasurable, "", strings.Join(r.Incomplete, "; ")
 		}
+		list = append(list, r.requireFullDuration(c))
 	}
 	for _, target := range r.timeTargets() {
 		if target.limit != nil {
 			list = append(list, r.timeClause(target))
 		}
 	}
-	if c, stated := signalClause(r); stated {
-		list = append(list, r.requireFullDuration(c))
+	if len(r.Spec.Signals.Abort) > 0 {
+		list = append(list, r.requireFullDuration(r.signalClause()))
 	}
 	if r.Spec.Obstacle != "" {
 		list = append(list, Clause{
@@ -91,13 +93,25 @@ func worstVerdict(list []Clause) Verdict {
 	return verdict
 }
 
-// requireFullCounts downgrades a clause from Met to NotMeasurable if some requests were not
-// counted.
-func (r *Report) requireFullCounts(c Clause) Clause {
-	if c.Verdict == Met && len(r.Incomplete) > 0 {
-		c.Verdict, c.Measured, c.Why = NotMeasurable, "", strings.Join(r.Incomplete, "; ")
+// requestClauses checks the limits that need the request counts of gateways.
+func (r *Report) requestClauses() (out []Clause) {
+	h, failed := r.Spec.Hypothesis, r.Failures.Failed()
+	if limit := h.MaxErrorRate; limit != nil {
+		rate, _ := Part{N: failed, Of: r.Failures.Requests}.Share()
+		claim := "at most " + percent(*limit) + " of the requests fail"
+		out = append(out, r.failuresClause("Error rate", claim, percent(rate), rate <= *limit))
 	}
-	return c
+	if limit := h.MaxErrors; limit != nil {
+		claim := fmt.Sprintf("at most %d requests fail", *limit)
+		out = append(out, r.failuresClause("Failed requests", claim, fmt.Sprint(failed), failed <= *limit))
+	}
+	if h.MaxShiftSeconds != nil {
+		out = append(out, r.shiftClause(*h.MaxShiftSeconds))
+	}
+	if h.MaxP99Millis != nil {
+		out = append(out, r.p99Clause(*h.MaxP99Millis/1000))
+	}
+	return out
 }
 
 // requireFullDuration downgrades a clause from Met to NotMeasurable unless the drill ran for its
@@ -118,96 +132,47 @@ func verdictOf(met bool) Verdict {
 	return NotMet
 }
 
-func rateClause(r *Report) (Clause, bool) {
-	limit := r.Spec.Hypothesis.MaxErrorRate
-	if limit == nil {
-		return Clause{}, false
+func (r *Report) failuresClause(measure, claim, measured string, met bool) Clause {
+	c := Clause{Measure: measure, Claim: claim, Verdict: NotMeasurable, How: r.Failures.How}
+	switch {
+	case r.Failures.Requests > 0:
+		c.Measured, c.Verdict = measured, verdictOf(met)
+	case len(r.Nodes) > 0 && len(r.Incomplete) > 0:
+		c.Why = strings.Join(r.Incomplete, "; ")
+	default:
+		c.Why = "no requests arrived during the drill"
 	}
-	c := Clause{
-		Measure: "Error rate",
-		Claim:   "at most " + percent(*limit) + " of the requests fail", How: r.Failures.How,
-	}
-	rate, any := Part{N: r.Failures.Failed(), Of: r.Failures.Requests}.Share()
-	if !any {
-		c.Verdict, c.Why = NotMeasurable, r.whyNoRequests()
-		return c, true
-	}
-	c.Measured, c.Verdict = percent(rate), verdictOf(rate <= *limit)
-	return c, true
+	return c
 }
 
-func errorsClause(r *Report) (Clause, bool) {
-	limit := r.Spec.Hypothesis.MaxErrors
-	if limit == nil {
-		return Clause{}, false
-	}
-	c := Clause{
-		Measure: "Failed requests",
-		Claim:   fmt.Sprintf("at most %d requests fail", *limit), How: r.Failures.How,
-	}
-	if r.Failures.Requests == 0 {
-		c.Verdict, c.Why = NotMeasurable, r.whyNoRequests()
-		return c, true
-	}
-	c.Measured, c.Verdict = fmt.Sprint(r.Failures.Failed()), verdictOf(r.Failures.Failed() <= *limit)
-	return c, true
-}
-
-func (r *Report) whyNoRequests() string {
-	if len(r.Nodes) > 0 && len(r.Incomplete) > 0 {
-		return strings.Join(r.Incomplete, "; ")
-	}
-	return "no requests arrived during the drill"
-}
-
-func shiftClause(r *Report) (Clause, bool) {
-	limit := r.Spec.Hypothesis.MaxShiftSeconds
-	if limit == nil {
-		return Clause{}, false
-	}
+func (r *Report) shiftClause(limit float64) Clause {
+	usedBefore := func(s Shares) bool { return s.Location == r.Spec.Location && s.Arrivals[0].N > 0 }
 	c := Clause{
 		Measure: "Time until clients had left",
-		Claim:   "95 % of the late requests arrive within " + seconds(*limit), How: r.Late.How,
+		Claim:   "95 % of the late requests arrive within " + seconds(limit), How: r.Late.How,
 	}
 	switch {
 	case !r.Late.Known:
 		c.Verdict, c.Why = NotMeasurable, "no gateway in the location supplied a log"
-	case r.Late.N == 0 && r.beforeArrivals() == 0:
+	case r.Late.N == 0 && !slices.ContainsFunc(r.Shares, usedBefore):
 		c.Verdict, c.Why = NotMeasurable, "no client used the location before the drill"
 	case r.Late.N == 0:
 		c.Verdict, c.Measured = Met, "no late requests"
 	default:
-		c.compare(r.Late.T95, *limit)
+		c.compare(r.Late.T95, limit)
 	}
-	return c, true
+	return c
 }
 
-// beforeArrivals is the number of requests at the location before the drill.
-func (r *Report) beforeArrivals() uint64 {
-	for _, s := range r.Shares {
-		if s.Location == r.Spec.Location {
-			return s.Arrivals[0].N
-		}
-	}
-	return 0
-}
-
-func p99Clause(r *Report) (Clause, bool) {
-	limit := r.Spec.Hypothesis.MaxP99Millis
-	if limit == nil {
-		return Clause{}, false
-	}
+func (r *Report) p99Clause(limit float64) Clause {
 	during := r.Latency[1]
-	c := Clause{
-		Measure: "Latency",
-		Claim:   "99 % of the requests take at most " + seconds(*limit/1000), How: during.How,
-	}
+	c := Clause{Measure: "Latency", Claim: "99 % of the requests take at most " + seconds(limit), How: during.How}
 	if during.Requests == 0 {
 		c.Verdict, c.Why = NotMeasurable, "no request was measured during the drill"
-		return c, true
+	} else {
+		c.compare(during.P99, limit)
 	}
-	c.compare(during.P99, *limit/1000)
-	return c, true
+	return c
 }
 
 // compare sets the clause's result according to whether q is within limit. q is known only as a
@@ -224,10 +189,7 @@ func (c *Clause) compare(q Quantile, limit float64) {
 	}
 }
 
-func signalClause(r *Report) (Clause, bool) {
-	if len(r.Spec.Signals.Abort) == 0 {
-		return Clause{}, false
-	}
+func (r *Report) signalClause() Clause {
 	c := Clause{
 		Measure: "Signals",
 		Claim:   "no abort signal fires", Verdict: Met, Measured: "none fired", How: "checked by the nodes at fixed intervals",
@@ -235,7 +197,7 @@ func signalClause(r *Report) (Clause, bool) {
 	if r.Outcome.Cause == Aborted && strings.HasPrefix(r.Outcome.By, signalBy) {
 		c.Verdict, c.Measured = NotMet, r.Outcome.By+" fired: "+r.Outcome.Text
 	}
-	return c, true
+	return c
 }
 
 // Failures are the errors that clients saw.

@@ -111,7 +111,10 @@ func (in *Incident) findCause() {
 // describes how the time was measured. If the timestamp is zero, the Moment is unknown, and the why
 // argument gives the reason.
 func (in *Incident) moment(at Stamp, nodes []string, how, why string) Moment {
-	return newMoment(in.Began, nodeMark{strings.Join(nodes, ", "), Mark{At: at}}, at != 0, how, why)
+	if at == 0 {
+		return Moment{How: why}
+	}
+	return knownMoment(in.Began, at, strings.Join(nodes, ", "), how)
 }
 
 func (in *Incident) locate(counts *Recording, filter routing.LocationName, losses []attributedLoss) {

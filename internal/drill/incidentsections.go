@@ -186,7 +186,7 @@ func (f FailedRequests) section() section {
 	t.add("Failed at a gateway (counted)", fmt.Sprint(f.Counted), countedMethod)
 	t.add("Of those, abandoned", fmt.Sprint(f.Abandoned), "the client left before the end of the response")
 	t.add("Never reached a gateway (estimated)", fmt.Sprint(f.Estimated), estimatedMethod)
-	t.add("Total", fmt.Sprint(f.Failed), rate(f.Failed, f.Requests+f.Estimated)+" of all requests")
+	t.add("Total", fmt.Sprint(f.Failed), Part{f.Failed, f.Requests + f.Estimated}.percent()+" of all requests")
 	if f.Unconfirmed > 0 {
 		t.add("Unconfirmed (estimated)", fmt.Sprint(f.Unconfirmed), unconfirmedMethod)
 	}

@@ -53,23 +53,19 @@ func (t *Timeline) late(spans []span) Late {
 		out.Relayed += d.Relayed
 		out.Refused += d.Refused
 		out.More = out.More || l.NetworksFull
-		l.networks(relayed, refused)
+		for _, n := range l.Networks {
+			if n.Relayed > 0 {
+				relayed[n.Prefix] = true
+			}
+			if n.Refused > 0 {
+				refused[n.Prefix] = true
+			}
+		}
 	}
 	out.Networks, out.RefusedNetworks, out.N = len(relayed), len(refused), ages.total()
 	out.T50, out.T95, out.T99 = ages.quantile(.5), ages.quantile(.95), ages.quantile(.99)
 	out.Ages = ages.cumulative()
 	return out
-}
-
-func (l NodeLog) networks(relayed, refused map[string]bool) {
-	for _, n := range l.Networks {
-		if n.Relayed > 0 {
-			relayed[n.Prefix] = true
-		}
-		if n.Refused > 0 {
-			refused[n.Prefix] = true
-		}
-	}
 }
 
 // cumulative returns, for each upper bound, the number of values known to be at or below it.

@@ -3,6 +3,7 @@ package drill
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -12,111 +13,95 @@ import (
 // tests compare them with earlier releases.
 func (r *Report) moments(t *Timeline) {
 	r.Decided = t.decided()
-	at := func(s nodeMark, ok bool, how, why string) Moment { return newMoment(r.Decided, s, ok, how, why) }
-	s, ok := t.earliest(Applied)
-	r.FirstApplied = at(s, ok, "when the node published its first snapshot with the drill", "no node recorded this event")
-	s, ok = t.latestOfFirst(Applied)
-	r.LastApplied = at(s, ok, "when the last node applied the drill, among those that recorded it", "no node recorded this event")
+	r.FirstApplied = newMoment(r.Decided, t.earliest(Applied),
+		"when the node published its first snapshot with the drill", notRecorded)
+	r.LastApplied = newMoment(r.Decided, t.latestOfFirst(Applied),
+		"when the last node applied the drill, among those that recorded it", notRecorded)
 	r.FirstChanged = t.firstChanged(r.Decided)
 	r.LastOld = t.lastOld(r.Decided)
-	s, ok = t.earliestOfLast(Lifted)
-	r.FirstRestored = at(s, ok, "when the first node restored normal routing", "no node recorded this event")
-	s, ok = t.latest(Lifted)
-	r.LastRestored = at(s, ok && t.stillApplied() == "", "when the last node restored normal routing", cmp.Or(t.stillApplied(), "no node recorded this event"))
+	r.FirstRestored = newMoment(r.Decided, t.earliestOfLast(Lifted), "when the first node restored normal routing", notRecorded)
+	r.LastRestored = newMoment(r.Decided, t.latest(Lifted), "when the last node restored normal routing", notRecorded)
+	if why := t.stillApplied(); why != "" {
+		r.LastRestored = Moment{How: why}
+	}
 }
+
+const notRecorded = "no node recorded this event"
 
 func (t *Timeline) decided() Moment {
-	if s, ok := t.earliest(Decided); ok {
-		return Moment{Known: true, At: s.mark.At, Node: s.node, How: "when the node that was asked wrote it"}
+	e, how := t.earliest(Decided), "when the node that was asked wrote it"
+	if !e.happened() {
+		e, how = t.earliest(Applied), "when the first node applied the drill, because the node that started it supplied no log"
 	}
-	if s, ok := t.earliest(Applied); ok {
-		return Moment{Known: true, At: s.mark.At, Node: s.node, How: "when the first node applied the drill, because the node that started it supplied no log"}
-	}
-	return Moment{How: "no node recorded this event"}
+	return newMoment(Moment{At: e.At}, e, how, notRecorded)
 }
 
-func newMoment(decided Moment, s nodeMark, ok bool, how, why string) Moment {
-	if !ok {
+// newMoment returns the time of an event. how says how it was measured, and why is the reason if it is unknown.
+func newMoment(start Moment, e Event, how, why string) Moment {
+	if !e.happened() {
 		return Moment{How: why}
 	}
-	return Moment{Known: true, At: s.mark.At, After: s.mark.At.Since(decided.At), Node: s.node, How: how}
+	return knownMoment(start, e.At, e.Node, how)
+}
+
+func knownMoment(start Moment, at Stamp, node, how string) Moment {
+	return Moment{Known: true, At: at, After: at.Since(start.At), Node: node, How: how}
 }
 
 // firstChanged finds the first DNS answer that a node gave after applying the drill. In outage
 // mode, it finds the first answer after a node detected the outage.
 func (t *Timeline) firstChanged(decided Moment) Moment {
-	var best nodeMark
-	found, kind, event := false, Applied, "applied the drill"
+	kind, event := Applied, "applied the drill"
 	if t.Spec.Mode == Outage {
 		kind, event = Detected, "detected the outage"
 	}
+	first := Moment{How: "no node answered a DNS query after it had " + event}
 	for _, l := range t.Nodes {
-		m, applied := l.first(kind)
-		at, ok := l.answeredAfter(m.At)
-		if applied && ok && (!found || at < best.mark.At) {
-			best, found = nodeMark{node: l.Node, mark: Mark{At: at}}, true
+		e := l.first(kind)
+		before := sum(l.at(e.At).Answers)
+		i := slices.IndexFunc(l.Samples, func(s Sample) bool { return s.At > e.At && sum(s.Answers) > before })
+		if e.happened() && i >= 0 && (!first.Known || l.Samples[i].At < first.At) {
+			first = knownMoment(decided, l.Samples[i].At, l.Node,
+				"upper bound, taken from the first sample with DNS answers after the node had "+event)
 		}
 	}
-	return newMoment(decided, best, found, "upper bound, taken from the first sample with DNS answers after the node had "+event,
-		"no node answered a DNS query after it had "+event)
-}
-
-// answeredAfter returns the time of the first sample after t in which the DNS answer count
-// increased.
-func (l NodeLog) answeredAfter(t Stamp) (Stamp, bool) {
-	before := sum(l.at(t).Answers)
-	for _, s := range l.Samples {
-		if s.At > t && sum(s.Answers) > before {
-			return s.At, true
-		}
-	}
-	return 0, false
+	return first
 }
 
 // lastOld finds the last sample during the drill in which a DNS answer contained the drilled
 // location.
 func (t *Timeline) lastOld(decided Moment) Moment {
-	var best nodeMark
-	found, counted := false, false
+	const how = "upper bound, taken from the last sample during the drill in which a DNS answer contained the location"
+	last := Moment{How: "no node answered DNS queries"}
 	for i, sp := range t.spans() {
 		l := t.Nodes[i]
-		counted = counted || sp.known && sum(l.at(sp.to).Answers) > 0
-		at, ok := l.lastAnswerWithLocation(t.Spec, sp)
-		if ok && (!found || at > best.mark.At) {
-			best, found = nodeMark{node: l.Node, mark: Mark{At: at}}, true
+		if !sp.known || sum(l.at(sp.to).Answers) == 0 {
+			continue
+		}
+		if !last.Known {
+			last.How = "no node returned the location after it had applied the drill"
+		}
+		before := l.at(sp.from).Answers[t.Spec.Location]
+		for _, s := range l.Samples {
+			if n := s.Answers[t.Spec.Location]; s.At > sp.from && s.At <= sp.to && n > before {
+				if before = n; s.At > last.At {
+					last = knownMoment(decided, s.At, l.Node, how)
+				}
+			}
 		}
 	}
-	why := "no node answered DNS queries"
-	if counted {
-		why = "no node returned the location after it had applied the drill"
-	}
-	return newMoment(decided, best, found, "upper bound, taken from the last sample during the drill in which a DNS answer contained the location", why)
-}
-
-func (l NodeLog) lastAnswerWithLocation(spec Spec, sp span) (at Stamp, found bool) {
-	if !sp.known {
-		return 0, false
-	}
-	before := l.at(sp.from).Answers[spec.Location]
-	for _, s := range l.Samples {
-		if n := s.Answers[spec.Location]; s.At > sp.from && s.At <= sp.to && n > before {
-			at, found, before = s.At, true, n
-		}
-	}
-	return at, found
+	return last
 }
 
 // stillApplied returns a message naming a node that applied the drill but has not recorded its end,
 // or "" if there is none.
 func (t *Timeline) stillApplied() string {
-	out := ""
-	for _, l := range t.Nodes {
-		_, applied := l.first(Applied)
-		if _, lifted := l.last(Lifted); applied && !lifted {
-			out = fmt.Sprintf("node %s has not recorded the end of the drill", l.Node)
+	for _, l := range slices.Backward(t.Nodes) {
+		if l.has(Applied) && !l.has(Lifted) {
+			return fmt.Sprintf("node %s has not recorded the end of the drill", l.Node)
 		}
 	}
-	return out
+	return ""
 }
 
 // nodeLines returns one summary row per node.
@@ -126,11 +111,9 @@ func (t *Timeline) nodeLines(decided Moment) []NodeLine {
 		line := NodeLine{
 			Node: l.Node, Location: l.Location, Samples: len(l.Samples),
 			Step: time.Duration(l.StepMillis) * time.Millisecond, Uncertainty: time.Duration(l.Uncertainty) * time.Millisecond,
+			Applied: newMoment(decided, l.first(Applied), "when the node applied the drill", "not recorded"),
+			Lifted:  newMoment(decided, l.last(Lifted), "when the node restored normal routing", "not recorded"),
 		}
-		applied, ok := l.first(Applied)
-		line.Applied = newMoment(decided, nodeMark{l.Node, applied}, ok, "when the node applied the drill", "not recorded")
-		lifted, ok := l.last(Lifted)
-		line.Lifted = newMoment(decided, nodeMark{l.Node, lifted}, ok, "when the node restored normal routing", "not recorded")
 		for _, m := range l.Marks {
 			if m.Kind == Gap {
 				line.Gaps++
@@ -185,22 +168,12 @@ type span struct {
 // start, the earliest start of any node is used. If it did not record its end, the latest end is
 // used.
 func (t *Timeline) spans() []span {
-	first, applied := t.earliest(Applied)
-	last, lifted := t.latest(Lifted)
+	first, last := t.earliest(Applied), t.latest(Lifted)
 	out := make([]span, len(t.Nodes))
 	for i, l := range t.Nodes {
-		s := span{from: first.mark.At, to: l.end(), known: applied}
-		if lifted {
-			s.to = last.mark.At
-		}
-		if m, ok := l.first(Applied); ok {
-			s.from = m.At
-		}
-		if m, ok := l.last(Lifted); ok {
-			s.to = m.At
-		}
-		s.to = max(s.to, s.from)
-		out[i] = s
+		from := cmp.Or(l.first(Applied), first).At
+		to := cmp.Or(l.last(Lifted).At, last.At, l.end())
+		out[i] = span{from: from, to: max(from, to), known: first.happened()}
 	}
 	return out
 }
@@ -209,32 +182,20 @@ func (t *Timeline) spans() []span {
 // still in flight when the drill ended.
 func (s span) settled() (from, to Stamp) { return s.from, s.to + Stamp(Settle.Milliseconds()) }
 
-// nodeMark is a drill event and the node that recorded it.
-type nodeMark struct {
-	node string
-	mark Mark
-}
-
-// earliest returns the first event of kind k on any node.
-func (t *Timeline) earliest(k Kind) (nodeMark, bool) { return t.pick(NodeLog.first, k, false) }
-func (t *Timeline) latest(k Kind) (nodeMark, bool)   { return t.pick(NodeLog.last, k, true) }
-func (t *Timeline) latestOfFirst(k Kind) (nodeMark, bool) {
-	return t.pick(NodeLog.first, k, true)
-}
-
-func (t *Timeline) earliestOfLast(k Kind) (nodeMark, bool) {
-	return t.pick(NodeLog.last, k, false)
-}
+// earliest returns the first event of kind k on any node, or a zero Event.
+func (t *Timeline) earliest(k Kind) Event       { return t.pick(NodeLog.first, k, false) }
+func (t *Timeline) latest(k Kind) Event         { return t.pick(NodeLog.last, k, true) }
+func (t *Timeline) latestOfFirst(k Kind) Event  { return t.pick(NodeLog.first, k, true) }
+func (t *Timeline) earliestOfLast(k Kind) Event { return t.pick(NodeLog.last, k, false) }
 
 // pick selects an event of kind k across all nodes. It calls the given function to get one
 // candidate from each node's log. It returns the latest candidate if late is true, and the earliest
 // otherwise.
-func (t *Timeline) pick(of func(NodeLog, Kind) (Mark, bool), k Kind, late bool) (best nodeMark, found bool) {
+func (t *Timeline) pick(of func(NodeLog, Kind) Event, k Kind, late bool) (best Event) {
 	for _, l := range t.Nodes {
-		m, ok := of(l, k)
-		if ok && (!found || late && m.At > best.mark.At || !late && m.At < best.mark.At) {
-			best, found = nodeMark{node: l.Node, mark: m}, true
+		if e := of(l, k); e.happened() && (!best.happened() || late && e.At > best.At || !late && e.At < best.At) {
+			best = e
 		}
 	}
-	return best, found
+	return best
 }

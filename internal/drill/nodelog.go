@@ -3,6 +3,7 @@ package drill
 import (
 	"encoding/json"
 	"fmt"
+	"iter"
 	"maps"
 	"net/netip"
 	"slices"
@@ -180,13 +181,11 @@ func (m Mark) check(p *problems, at string) {
 	p.add(!m.At.valid(), "%s.at: %d is out of range", at, m.At)
 	p.add(!m.Kind.known(), "%s.kind: %q is not a known kind of event", at, clip(string(m.Kind), 80))
 	p.add(m.Location != "" && !isLocation(m.Location), "%s.location: %q is not a valid location ID", at, clip(string(m.Location), 80))
-	p.add(m.Kind == Over && !m.Cause.early(), "%s.cause: %q is not a valid cause for ending a drill early", at, clip(string(m.Cause), 80))
+	early := m.Cause == Aborted || m.Cause == Yielded || m.Cause == Superseded
+	p.add(m.Kind == Over && !early, "%s.cause: %q is not a valid cause for ending a drill early", at, clip(string(m.Cause), 80))
 	p.text(at+".by", m.By, maxText)
 	p.text(at+".text", m.Text, maxText)
 }
-
-// early reports whether the cause ends a drill before it expires.
-func (c Cause) early() bool { return c == Aborted || c == Yielded || c == Superseded }
 
 func (n Network) check(p *problems, at string) {
 	_, err := netip.ParsePrefix(n.Prefix)
@@ -252,21 +251,16 @@ func (l NodeLog) start() Stamp {
 	return l.Samples[0].At
 }
 
-// first returns the first event of kind k in the log, if there is one.
-func (l NodeLog) first(k Kind) (Mark, bool) {
-	for _, m := range l.Marks {
-		if m.Kind == k {
-			return m, true
-		}
-	}
-	return Mark{}, false
-}
+// first returns the first event of kind k in the log, or a zero Event.
+func (l NodeLog) first(k Kind) Event { return l.find(slices.All(l.Marks), k) }
+func (l NodeLog) last(k Kind) Event  { return l.find(slices.Backward(l.Marks), k) }
+func (l NodeLog) has(k Kind) bool    { return l.first(k).happened() }
 
-func (l NodeLog) last(k Kind) (Mark, bool) {
-	for i := range l.Marks {
-		if m := l.Marks[len(l.Marks)-1-i]; m.Kind == k {
-			return m, true
+func (l NodeLog) find(marks iter.Seq2[int, Mark], k Kind) Event {
+	for _, m := range marks {
+		if m.Kind == k {
+			return Event{l.Node, m}
 		}
 	}
-	return Mark{}, false
+	return Event{}
 }

@@ -201,21 +201,13 @@ func (p *plot) Draw(n int) drawing {
 func (p *plot) summary() string {
 	var parts []string
 	for _, l := range p.Lines {
-		first, last := l.ends()
+		var first, last point // among the known ones
+		for _, pt := range l.Points {
+			if pt.Known {
+				first, last = cmp.Or(first, pt), pt
+			}
+		}
 		parts = append(parts, l.Name+" from "+first.share()+" to "+last.share())
 	}
 	return strings.Join(parts, "; ") + "."
-}
-
-// ends returns the first and the last known point.
-func (c curve) ends() (first, last point) {
-	for _, pt := range c.Points {
-		if pt.Known && !first.Known {
-			first = pt
-		}
-		if pt.Known {
-			last = pt
-		}
-	}
-	return first, last
 }

@@ -28,12 +28,6 @@ type LocationState struct {
 	LoadKnown bool
 }
 
-// ActiveDrill identifies a drill that has not ended.
-type ActiveDrill struct {
-	ID       string
-	Location routing.LocationName
-}
-
 // PrecheckInput is the input of Precheck.
 type PrecheckInput struct {
 	Spec Spec
@@ -51,7 +45,7 @@ type PrecheckInput struct {
 	Bypass bool
 	// Running lists the active drills that affect the same clients. The drill being checked is
 	// ignored if it is listed.
-	Running []ActiveDrill
+	Running []Spec
 	// Blocked lists the periods in which drills are not allowed.
 	Blocked []Interval
 	// Signals holds the results of checking the URL and metric conditions in Spec.Signals.Block.
@@ -208,9 +202,8 @@ func (c *prechecker) signals() {
 }
 
 func (c *prechecker) windows() {
-	end := c.Now.Add(c.Spec.For)
 	for _, w := range c.Blocked {
-		if w.From.Before(end) && c.Now.Before(w.To) {
+		if w.overlaps(Interval{From: c.Now, To: c.Now.Add(c.Spec.For)}) {
 			c.refuse(c.Spec.Force, catalogue.CheckBlockedWindow, "drills are blocked from %s to %s", w.From.UTC().Format(time.RFC3339), w.To.UTC().Format(time.RFC3339))
 		}
 	}
@@ -221,7 +214,12 @@ func (c *prechecker) windows() {
 // checked too.
 func (c *prechecker) capacity() {
 	load, capacity := c.movedLoad(), 0.0
-	unknown := c.unknownLoad()
+	var unknown []string
+	for _, l := range append([]LocationState{c.drilled}, c.remaining...) {
+		if !l.LoadKnown {
+			unknown = append(unknown, "load of "+l.Name.Label())
+		}
+	}
 	for _, l := range c.remaining {
 		load += l.Load
 		if l.UnitRPS <= 0 {
@@ -229,27 +227,20 @@ func (c *prechecker) capacity() {
 		}
 		capacity += l.capacity()
 	}
-	if c.Forecast != nil && c.Forecast.Loads != nil && (len(unknown) > 0 || load <= capacity || c.Spec.Profile != "") {
+	switch {
+	case c.Forecast != nil && c.Forecast.Loads != nil && (len(unknown) > 0 || load <= capacity || c.Spec.Profile != ""):
 		c.forecastCapacity()
-		return
-	}
-	if len(unknown) > 0 {
+	case len(unknown) > 0:
 		c.warn(catalogue.CheckCapacity, "cannot check capacity without knowing the %s", strings.Join(unknown, ", the "))
-		return
-	}
-	if c.Spec.Profile != "" { // the profile's share of the load is unknown, so only warn
-		if load > capacity {
-			c.warn(catalogue.CheckCapacity, "if profile %s has all traffic of %s, the load of %s rps would exceed the remaining locations' capacity of %s rps",
-				c.Spec.Profile, c.drilled.Name.Label(), formatThousands(load), formatThousands(capacity))
-		}
-		return
-	}
-	if load > capacity {
+	case load > capacity && c.Spec.Profile != "": // the profile's share of the load is unknown, so only warn
+		c.warn(catalogue.CheckCapacity, "if profile %s has all traffic of %s, the load of %s rps would exceed the remaining locations' capacity of %s rps",
+			c.Spec.Profile, c.drilled.Name.Label(), formatThousands(load), formatThousands(capacity))
+	case load > capacity:
 		c.refuse(c.Spec.Force, catalogue.CheckCapacity, "the load of %s rps would exceed the remaining locations' capacity of %s rps",
 			formatThousands(load), formatThousands(capacity))
-		return
+	case c.Spec.Profile == "":
+		c.worstCaseCapacity()
 	}
-	c.worstCaseCapacity()
 }
 
 // worstCaseCapacity warns about each location that could not absorb all of the moved load, because
@@ -266,16 +257,6 @@ func (c *prechecker) worstCaseCapacity() {
 // movedLoad returns the requests per second that leave the drilled location.
 func (c *prechecker) movedLoad() float64 { return c.drilled.Load * c.Spec.Portion() }
 
-func (c *prechecker) unknownLoad() []string {
-	var out []string
-	for _, l := range append([]LocationState{c.drilled}, c.remaining...) {
-		if !l.LoadKnown {
-			out = append(out, "load of "+l.Name.Label())
-		}
-	}
-	return out
-}
-
 // capacity returns the requests per second that the location's reachable gateways can serve, or 0
 // if it is unhealthy.
 func (l LocationState) capacity() float64 {
@@ -285,17 +266,13 @@ func (l LocationState) capacity() float64 {
 	return l.UnitRPS * float64(l.Nodes)
 }
 
-// formatThousands rounds v to an integer and formats it with thousands separators.
+// formatThousands rounds a count or a rate to an integer and formats it with thousands separators.
 func formatThousands(v float64) string {
 	s := strconv.FormatFloat(math.Round(v), 'f', -1, 64)
-	sign := ""
-	if strings.HasPrefix(s, "-") {
-		sign, s = "-", s[1:]
-	}
 	for i := len(s) - 3; i > 0; i -= 3 {
 		s = s[:i] + "," + s[i:]
 	}
-	return sign + s
+	return s
 }
 
 // Member is one of a profile's locations. Its Tier says whether the location is available, in a

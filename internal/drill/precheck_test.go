@@ -54,7 +54,7 @@ func TestPrecheck(t *testing.T) {
 		{"failover is not ready", func(in *PrecheckInput) { in.Spec.Obstacle = "paused" }, []Finding{
 			{Severity: Warn, Rule: catalogue.CheckFailover, Text: "the drill cannot pass, because failover is not ready: paused"},
 		}},
-		{"another drill", func(in *PrecheckInput) { in.Running = []ActiveDrill{{"d-2", "east"}, {in.Spec.ID, "west"}} }, []Finding{{Severity: Refuse, Rule: catalogue.CheckOtherDrill, Text: "drill d-2 is already running in east"}}},
+		{"another drill", func(in *PrecheckInput) { in.Running = []Spec{{ID: "d-2", Location: "east"}, in.Spec} }, []Finding{{Severity: Refuse, Rule: catalogue.CheckOtherDrill, Text: "drill d-2 is already running in east"}}},
 		{"one remaining is ill", func(in *PrecheckInput) { in.Locations[1].Healthy = false }, []Finding{
 			{Severity: Refuse, Rule: catalogue.CheckRemainingHealth, Text: "east is not healthy"},
 			{Severity: Refuse, Rule: catalogue.CheckCapacity, Text: "the load of 1,400 rps would exceed the remaining locations' capacity of 1,000 rps"},

@@ -106,13 +106,13 @@ func (r *Recorder) Mark(now time.Time, m Mark, c Counts) {
 }
 
 // SetNetworks records the client networks that still sent requests to the location after it was
-// disabled. more is true if the list is incomplete.
-func (r *Recorder) SetNetworks(list []Network, more bool) {
+// disabled.
+func (r *Recorder) SetNetworks(list []Network) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	n := min(len(list), maxNetworks)
 	r.log.Networks = append([]Network(nil), list[:n]...)
-	r.log.NetworksFull = more || n < len(list)
+	r.log.NetworksFull = n < len(list)
 }
 
 // Log returns a copy of the log.
@@ -138,14 +138,15 @@ func (r *Recorder) mark(m Mark) bool {
 // soon after the previous one. Its time is clamped so that timestamps never decrease.
 func (r *Recorder) sample(at Stamp, c Counts, pin bool) {
 	n := len(r.log.Samples)
-	if n > 0 && at < r.log.Samples[n-1].At {
-		at = r.log.Samples[n-1].At
+	if n > 0 {
+		at = max(at, r.log.Samples[n-1].At)
 	}
 	pin = pin && r.log.pinned() < maxPinned
 	if !pin && n > 0 && int64(at-r.log.Samples[n-1].At) < r.log.StepMillis*9/10 {
 		return
 	}
-	s := r.totals.add(r.normalize(c))
+	c.Late, c.Latency = matchBounds(&r.log.LateBounds, c.Late), matchBounds(&r.log.LatencyBounds, c.Latency)
+	s := r.totals.add(c)
 	s.At, s.Pinned = at, pin
 	r.log.Samples = append(r.log.Samples, s)
 	if len(r.log.Samples) >= maxSamples {
@@ -154,14 +155,8 @@ func (r *Recorder) sample(at Stamp, c Counts, pin bool) {
 	}
 }
 
-// normalize converts the histograms of c to the log's bucket bounds, and drops those that do not
-// match. The first valid histogram determines the bounds.
-func (r *Recorder) normalize(c Counts) Counts {
-	c.Late = matchBounds(&r.log.LateBounds, c.Late)
-	c.Latency = matchBounds(&r.log.LatencyBounds, c.Latency)
-	return c
-}
-
+// matchBounds converts a histogram to the bucket bounds of a log, or drops it if it does not match. The first
+// valid histogram determines the bounds.
 func matchBounds(bounds *[]float64, h Histogram) Histogram {
 	if !h.usable() {
 		return Histogram{}
@@ -215,11 +210,7 @@ type Mark struct {
 }
 
 func (k Kind) known() bool {
-	switch k {
-	case Decided, Applied, Lifted, Over, SignalRed, Gap, Detected, Recovered:
-		return true
-	}
-	return false
+	return slices.Contains([]Kind{Decided, Applied, Lifted, Over, SignalRed, Gap, Detected, Recovered}, k)
 }
 
 // pins reports whether an event of this kind gets its own sample of the counters. Such samples
@@ -315,10 +306,8 @@ func (t *accumulator) addCounters(c Counts) {
 	t.sum.Errors += increase(l.Errors, c.Errors)
 	t.sum.Rejected += increase(l.Rejected, c.Rejected)
 	t.sum.Abandoned += increase(l.Abandoned, c.Abandoned)
-	answers := maps.Clone(t.sum.Answers)
-	if answers == nil {
-		answers = map[routing.LocationName]uint64{}
-	}
+	answers := map[routing.LocationName]uint64{}
+	maps.Copy(answers, t.sum.Answers)
 	for name, n := range c.Answers {
 		if _, known := answers[name]; known || len(answers) < maxAnswers {
 			answers[name] += increase(l.Answers[name], n)

@@ -69,7 +69,7 @@ func TestCountersRestart(t *testing.T) {
 	if got := lastOf(l); got.Arrivals != 19 || total(got.Latency) != 19 || got.Answers["east"] != 38 {
 		t.Errorf("got %+v, want 10 + 5 + 4 = 19 arrivals", got)
 	}
-	if m, ok := l.first(Gap); !ok || m.At != StampOf(at(10)) {
+	if m := l.first(Gap); !m.happened() || m.At != StampOf(at(10)) {
 		t.Errorf("got %+v, want the gap marked", l.Marks)
 	}
 	if err := l.Validate(); err != nil {

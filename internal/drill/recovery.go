@@ -130,11 +130,10 @@ func (s *serviceTraffic) evidence(since Stamp, counted bool) Verdict {
 
 // expectedMove returns when clients that keep a DNS answer for the given time should have left.
 func (t *Timeline) expectedMove(cached time.Duration) Stamp {
-	applied, _ := t.earliest(Applied)
 	if _, slowest := DetectionRange(t.Monitors); t.Spec.Mode == Outage {
 		cached += slowest
 	}
-	return applied.mark.At + Stamp(cached.Milliseconds())
+	return t.earliest(Applied).At + Stamp(cached.Milliseconds())
 }
 
 // expectedRecovery is like expectedMove, but knows that no request should fail in a drain.
@@ -232,8 +231,7 @@ func (r *Report) worstOf(by map[Verdict][]string, recovered Stamp) *Clients {
 	if by[Met] == nil {
 		return &Clients{}
 	}
-	at := nodeMark{mark: Mark{At: recovered}}
-	return &Clients{Verdict: Met, Recovered: newMoment(r.Decided, at, true, recoveryMethod, "")}
+	return &Clients{Verdict: Met, Recovered: knownMoment(r.Decided, recovered, "", recoveryMethod)}
 }
 
 func (r *Report) clients() *Clients { return cmp.Or(r.Clients, &Clients{}) }

@@ -72,7 +72,7 @@ func scenarioNode(drill, name string, location routing.LocationName, mode Mode, 
 		if mode == Loss {
 			list = []Network{{Prefix: "203.0.113.0/24", Refused: 796}}
 		}
-		r.SetNetworks(list, false)
+		r.SetNetworks(list)
 	}
 	return r.Log()
 }

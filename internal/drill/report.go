@@ -96,6 +96,8 @@ type Event struct {
 	Mark
 }
 
+func (e Event) happened() bool { return e.Kind != "" }
+
 const (
 	answersMethod  = "DNS answers from all nodes, counted by the location that they contained"
 	arrivalsMethod = "requests that clients sent to the gateways of each location, excluding requests relayed between gateways"
@@ -129,17 +131,17 @@ func NewReport(t *Timeline) *Report {
 // outcome determines whether and why the drill ended. The first early termination takes precedence
 // over expiry.
 func (t *Timeline) outcome() Outcome {
-	if s, ok := t.earliest(Over); ok {
-		return Outcome{State: endState(t.stillApplied() != ""), Cause: s.mark.Cause, By: s.mark.By, Text: s.mark.Text, At: s.mark.At}
+	state, pending := Ended, t.stillApplied()
+	if pending != "" {
+		state = Aborting
 	}
-	_, lifted := t.earliest(Lifted)
-	switch {
-	case !lifted:
-		return Outcome{State: Running}
-	case t.stillApplied() != "":
-		return Outcome{State: Aborting, Cause: Expired, Text: t.stillApplied()}
+	if e := t.earliest(Over); e.happened() {
+		return Outcome{State: state, Cause: e.Cause, By: e.By, Text: e.Text, At: e.At}
 	}
-	return Outcome{State: Ended, Cause: Expired}
+	if t.earliest(Lifted).happened() {
+		return Outcome{State: state, Cause: Expired, Text: pending}
+	}
+	return Outcome{State: Running}
 }
 
 // maxEvents is the maximum number of events in a report. A note says if more were omitted.
@@ -173,10 +175,10 @@ func (t *Timeline) notes() []string {
 	marks := 0
 	for _, l := range t.Nodes {
 		marks += len(l.Marks)
-		if _, ok := l.first(Applied); !ok {
+		if !l.has(Applied) {
 			say("Node %s did not record when it applied the drill. Its figures use the earliest time that another node recorded.", l.Node)
 		}
-		if _, ok := l.first(Gap); ok {
+		if l.has(Gap) {
 			say("Node %s restarted during the drill. Its counts between the last sample and the restart were lost.", l.Node)
 		}
 		if l.Uncertainty > 0 {
@@ -216,11 +218,4 @@ func (c Cause) Label() string {
 		return "completed"
 	}
 	return string(c)
-}
-
-func endState(applied bool) State {
-	if applied {
-		return Aborting
-	}
-	return Ended
 }

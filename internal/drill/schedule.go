@@ -44,9 +44,9 @@ func (s Schedule) Next(after time.Time) (start time.Time, ok bool) {
 	// Begin in the past, because a window can extend beyond midnight.
 	first := calendar.DayOf(after, s.Window.Zone).Plus(-2)
 	for n := range horizon {
-		if start, ok = s.startAfter(first.Plus(n), after); ok {
+		if start, ok = s.startOn(first.Plus(n), after); ok {
 			// The next day's drill may start even sooner if daylight saving time shortens this day.
-			if next, sooner := s.startAfter(first.Plus(n+1), after); sooner && next.Before(start) {
+			if next, sooner := s.startOn(first.Plus(n+1), after); sooner && next.Before(start) {
 				start = next
 			}
 			return start, true
@@ -76,27 +76,22 @@ func (s Schedule) ScalingWait(now time.Time) time.Duration {
 	return 0
 }
 
-func (s Schedule) startAfter(d calendar.Day, after time.Time) (time.Time, bool) {
-	start, ok := s.startOn(d)
-	return start, ok && start.After(after)
-}
-
 // startOn returns the drill's earliest start time in the window of day d. The drill must fit in the
-// window and avoid the blocked intervals.
-func (s Schedule) startOn(d calendar.Day) (time.Time, bool) {
-	window, ok := s.Window.on(d)
-	if !ok {
+// window and avoid the blocked intervals. It returns false unless the start is after the given time.
+func (s Schedule) startOn(d calendar.Day, after time.Time) (time.Time, bool) {
+	if !slices.Contains(s.Window.Days, d.Weekday()) {
 		return time.Time{}, false
 	}
 	blocked := slices.Clone(s.Blocked)
 	slices.SortFunc(blocked, func(a, b Interval) int { return a.From.Compare(b.From) })
-	start := window.From
+	start := d.At(s.Window.Start, s.Window.Zone)
+	closes := start.Add(s.Window.Duration)
 	for _, b := range blocked {
 		if (Interval{From: start, To: start.Add(s.Spec.For)}).overlaps(b) {
 			start = b.To
 		}
 	}
-	return start, !start.Add(s.Spec.For).After(window.To)
+	return start, start.After(after) && !start.Add(s.Spec.For).After(closes)
 }
 
 // String formats the schedule, for example as "weekly-east: Monday, Thursday 02:30 Europe/Berlin".
@@ -118,15 +113,6 @@ type Window struct {
 	Start    time.Duration  // local time of day at which the window opens; less than 24 h
 	Duration time.Duration  // length of the window, from 1 min to 24 h
 	Zone     *time.Location
-}
-
-// on returns the window that opens on day d, if any.
-func (w Window) on(d calendar.Day) (Interval, bool) {
-	if !slices.Contains(w.Days, d.Weekday()) {
-		return Interval{}, false
-	}
-	from := d.At(w.Start, w.Zone)
-	return Interval{From: from, To: from.Add(w.Duration)}, true
 }
 
 // Interval is a period of time that includes From and excludes To.

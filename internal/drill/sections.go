@@ -182,11 +182,17 @@ func sharesSection(shares []Shares, dnsOnly bool) section {
 
 // String formats the fraction, for example as "12.5 % (5 of 40)".
 func (p Part) String() string {
-	share, ok := p.Share()
-	if !ok {
+	if p.Of == 0 {
 		return none
 	}
-	return fmt.Sprintf("%s (%d of %d)", percent(share), p.N, p.Of)
+	return fmt.Sprintf("%s (%d of %d)", p.percent(), p.N, p.Of)
+}
+
+func (p Part) percent() string {
+	if share, ok := p.Share(); ok {
+		return percent(share)
+	}
+	return none
 }
 
 func (r *Report) failuresSection() section {
@@ -194,7 +200,8 @@ func (r *Report) failuresSection() section {
 	s := section{Title: "Errors that clients saw", Text: []string{"Method: " + f.How + "."}}
 	s.Table = &table{Caption: "Failed requests", Head: []string{"Counted by", "Requests", "Errors", "Refused by the drill", "Failed", "Rate"}}
 	if f.Known {
-		s.Table.add("gateways", fmt.Sprint(f.Requests), fmt.Sprint(f.Errors), fmt.Sprint(f.Refused), fmt.Sprint(f.Failed()), rate(f.Failed(), f.Requests))
+		s.Table.add("gateways", fmt.Sprint(f.Requests), fmt.Sprint(f.Errors), fmt.Sprint(f.Refused),
+			fmt.Sprint(f.Failed()), Part{f.Failed(), f.Requests}.percent())
 	}
 	return s
 }
@@ -216,14 +223,6 @@ func (r *Report) comparisonSection() section {
 		t.add(string(c.Measure), cmp.Or(c.Location.Label(), "all"), fmt.Sprint(c.Expected), fmt.Sprint(c.Counted), worse)
 	}
 	return section{Title: "Comparison with the time before the drill", Table: t, Text: []string{"Method: " + comparisonMethod + "."}}
-}
-
-func rate(n, of uint64) string {
-	share, ok := Part{N: n, Of: of}.Share()
-	if !ok {
-		return none
-	}
-	return percent(share)
 }
 
 func latencySection(phases []Phase) section {

@@ -124,11 +124,9 @@ func fetchable(s string) bool {
 func (s Signal) checkMetric(p *problems, at string) {
 	p.text(at+".metric", s.Metric, maxQuery)
 	p.add(!slices.Contains([]string{"<", "<=", ">", ">=", "==", "!="}, s.Op), "%s.op: %q must be one of < <= > >= == !=", at, clip(s.Op, 80))
-	p.add(!finite(s.Threshold), "%s.threshold: %v must be a finite number", at, s.Threshold)
+	p.add(math.IsNaN(s.Threshold) || math.IsInf(s.Threshold, 0), "%s.threshold: %v must be a finite number", at, s.Threshold)
 	p.add(s.Status != 0, "%s: status can only be used with url", at)
 }
-
-func finite(v float64) bool { return !math.IsNaN(v) && !math.IsInf(v, 0) }
 
 // Fetcher fetches the URL of a signal. It must honor ctx and may truncate the body.
 type Fetcher interface {
@@ -186,7 +184,11 @@ type Reader struct {
 func (r Reader) Read(ctx context.Context, s Signal) Reading {
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout())
 	defer cancel()
-	green, text := r.check(ctx, s)
+	check := r.measure
+	if s.URL != "" {
+		check = r.fetch
+	}
+	green, text := check(ctx, s)
 	return Reading{Signal: s.Name, Green: green, Text: clip(text, maxText), At: time.Now()}
 }
 
@@ -199,13 +201,6 @@ func (r Reader) ReadAll(ctx context.Context, list []Signal) []Reading {
 	}
 	readings.Wait()
 	return out
-}
-
-func (r Reader) check(ctx context.Context, s Signal) (green bool, text string) {
-	if s.URL != "" {
-		return r.fetch(ctx, s)
-	}
-	return r.measure(ctx, s)
 }
 
 func (r Reader) fetch(ctx context.Context, s Signal) (green bool, text string) {

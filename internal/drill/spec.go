@@ -128,18 +128,6 @@ func (s Spec) Encode() (json.RawMessage, error) {
 	return data, nil
 }
 
-// normalized returns the signals with empty lists set to nil, so that they are not
-// encoded.
-func (s Signals) normalized() Signals {
-	if len(s.Block) == 0 {
-		s.Block = nil
-	}
-	if len(s.Abort) == 0 {
-		s.Abort = nil
-	}
-	return s
-}
-
 // DecodeSpec decodes and validates the output of Spec.Encode. Unknown fields are ignored.
 func DecodeSpec(data []byte) (Spec, error) {
 	if len(data) > MaxSpec {
@@ -152,7 +140,12 @@ func DecodeSpec(data []byte) (Spec, error) {
 	if err := s.Validate(); err != nil {
 		return Spec{}, fmt.Errorf("decoding drill %q: %w", s.ID, err)
 	}
-	s.Signals = s.Signals.normalized()
+	if len(s.Signals.Block) == 0 { // so that empty lists are not encoded
+		s.Signals.Block = nil
+	}
+	if len(s.Signals.Abort) == 0 {
+		s.Signals.Abort = nil
+	}
 	if len(s.Scaling) == 0 {
 		s.Scaling = nil
 	}
@@ -186,7 +179,8 @@ func (s Spec) Validate() error {
 	s.Hypothesis.check(&p)
 	p.add(s.Hypothesis.MaxDetectionSeconds != nil && s.Mode != Outage,
 		"hypothesis: a limit on the detection time needs mode %q, because mode %q skips detection", Outage, clip(string(s.Mode), 80))
-	s.Signals.check(&p)
+	checkSignals(&p, "signals.block", s.Signals.Block)
+	checkSignals(&p, "signals.abort", s.Signals.Abort)
 	return p.err()
 }
 
@@ -202,11 +196,6 @@ func (h Hypothesis) check(p *problems) {
 	p.number("hypothesis.maxDetectionSeconds", h.MaxDetectionSeconds, 0, day)
 	p.number("hypothesis.maxDnsSeconds", h.MaxDNSSeconds, 0, day)
 	p.number("hypothesis.maxRecoverySeconds", h.MaxRecoverySeconds, 0, day)
-}
-
-func (s Signals) check(p *problems) {
-	checkSignals(p, "signals.block", s.Block)
-	checkSignals(p, "signals.abort", s.Abort)
 }
 
 func checkSignals(p *problems, field string, list []Signal) {

@@ -37,7 +37,7 @@ type Timeline struct {
 func (t *Timeline) Tail() time.Duration {
 	var tails []time.Duration
 	for _, l := range t.Nodes {
-		if lifted, ok := l.last(Lifted); ok {
+		if lifted := l.last(Lifted); lifted.happened() {
 			tails = append(tails, l.end().Since(lifted.At))
 		}
 	}

@@ -25,20 +25,20 @@ type traffic struct {
 // traffic returns the traffic of all gateways. known is false if there is no gateway, or
 // if no node applied the drill.
 func (t *Timeline) traffic() (g traffic, known bool) {
-	applied, known := t.earliest(Applied)
-	g.start, g.from = applied.mark.At, applied.mark.At
+	applied := t.earliest(Applied)
+	g.start, g.from = applied.At, applied.At
 	var ends []Stamp
 	for i := range t.Nodes {
 		if l := &t.Nodes[i]; l.fromGateway() {
 			g.logs, g.start, ends = append(g.logs, l), min(g.start, l.start()), append(ends, l.end())
 		}
 	}
-	if !known || len(g.logs) == 0 {
+	if !applied.happened() || len(g.logs) == 0 {
 		return g, false
 	}
 	g.to = max(g.from, slices.Min(ends))
-	if lifted, ended := t.earliestOfLast(Lifted); ended {
-		g.to = max(g.from, lifted.mark.At)
+	if lifted := t.earliestOfLast(Lifted); lifted.happened() {
+		g.to = max(g.from, lifted.At)
 	}
 	g.start = min(max(g.start, t.PreviousEnd, g.from-baselineLength*oneSecond), g.from)
 	// Skip idle time at the start, because test traffic often begins just before a drill.

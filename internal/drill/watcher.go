@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -25,44 +26,43 @@ type WatcherOptions struct {
 	Registerer prometheus.Registerer
 }
 
-func (o WatcherOptions) validate() error {
-	if o.Abort == nil {
-		return errors.New("the Abort option is required")
-	}
-	if o.Logger == nil {
-		return errors.New("the Logger option is required")
-	}
-	return nil
-}
-
 // Watcher polls the abort signals of running drills. It uses fixed intervals without jitter, to
 // bound the time until a failing signal ends a drill. Any number of nodes may watch the same drill.
 type Watcher struct {
-	opts    WatcherOptions
-	metrics *metrics
+	opts     WatcherOptions
+	watched  prometheus.Gauge
+	readings *prometheus.CounterVec
+	aborts   prometheus.Counter
 
 	mu     sync.Mutex
 	closed bool
-	drills map[string]*watch
+	drills map[string]context.CancelFunc
 	group  sync.WaitGroup
-}
-
-// watch is one watched drill.
-type watch struct {
-	cancel context.CancelFunc
-	once   sync.Once // ensures that Abort is called only once
 }
 
 // NewWatcher returns a watcher without drills.
 func NewWatcher(o WatcherOptions) (*Watcher, error) {
-	if err := o.validate(); err != nil {
-		return nil, fmt.Errorf("creating drill watcher: %w", err)
+	if o.Abort == nil || o.Logger == nil {
+		return nil, errors.New("creating drill watcher: the Abort and Logger options are required")
 	}
-	m, err := newMetrics(o.Registerer)
-	if err != nil {
-		return nil, fmt.Errorf("creating drill watcher: %w", err)
+	w := &Watcher{
+		opts: o, drills: map[string]context.CancelFunc{},
+		watched: prometheus.NewGauge(prometheus.GaugeOpts{
+			Name: "meridian_drill_watched", Help: "Number of running drills whose abort signals this node checks.",
+		}),
+		readings: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "meridian_drill_signal_readings_total", Help: "Number of abort signal checks, by result (green or red).",
+		}, []string{"colour"}),
+		aborts: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "meridian_drill_signal_aborts_total", Help: "Number of drills that this node saw aborted by a signal.",
+		}),
 	}
-	return &Watcher{opts: o, metrics: m, drills: map[string]*watch{}}, nil
+	for _, c := range []prometheus.Collector{w.watched, w.readings, w.aborts} {
+		if err := o.Registerer.Register(c); err != nil {
+			return nil, fmt.Errorf("creating drill watcher: registering drill metrics: %w", err)
+		}
+	}
+	return w, nil
 }
 
 // Set replaces the set of watched drills. Drills that remain in the set are not interrupted. After
@@ -80,13 +80,13 @@ func (w *Watcher) Set(running []Spec) {
 			w.drills[s.ID] = w.watch(s)
 		}
 	}
-	for id, d := range w.drills {
+	for id, cancel := range w.drills {
 		if !named[id] {
-			d.cancel()
+			cancel()
 			delete(w.drills, id)
 		}
 	}
-	w.metrics.watched.Set(float64(len(w.drills)))
+	w.watched.Set(float64(len(w.drills)))
 }
 
 // Shutdown stops all signal checks, and waits until their goroutines exit or ctx ends.
@@ -109,47 +109,43 @@ func (w *Watcher) Shutdown(ctx context.Context) error {
 }
 
 // watch starts one goroutine for each abort signal. The caller must hold w.mu.
-func (w *Watcher) watch(s Spec) *watch {
+func (w *Watcher) watch(s Spec) context.CancelFunc {
 	ctx, cancel := context.WithCancel(context.Background())
-	d := &watch{cancel: cancel}
+	var aborted atomic.Bool
 	for _, signal := range s.Signals.Abort {
-		w.group.Go(func() { w.poll(ctx, d, s.ID, signal) })
+		w.group.Go(func() {
+			if r, failed := w.poll(ctx, s.ID, signal); failed && !aborted.Swap(true) {
+				w.aborts.Inc()
+				w.opts.Logger.Warn("abort condition met, ending drill", "drill", s.ID, "signal", r.Signal, "seen", r.Text)
+				w.opts.Abort(s.ID, r)
+			}
+		})
 	}
-	return d
+	return cancel
 }
 
-// poll checks signal s of the drill with the given ID periodically until ctx ends. After too many
-// consecutive failures, it aborts the drill and returns.
-func (w *Watcher) poll(ctx context.Context, d *watch, id string, s Signal) {
+// poll checks signal s of the drill with the given ID periodically, until ctx ends or the signal has
+// failed too many times in a row.
+func (w *Watcher) poll(ctx context.Context, id string, s Signal) (last Reading, failed bool) {
 	red := 0
 	for range backoff.Polls(ctx.Done(), s.Interval()) {
 		r := w.opts.Reader.Read(ctx, s)
 		if ctx.Err() != nil {
-			return
+			break
 		}
-		red = w.record(id, r, red)
+		if r.Green {
+			red = 0
+			w.readings.WithLabelValues("green").Inc()
+		} else {
+			red++
+			w.readings.WithLabelValues("red").Inc()
+		}
+		if w.opts.Read != nil {
+			w.opts.Read(id, r)
+		}
 		if red >= s.FailureThreshold() {
-			d.once.Do(func() { w.abort(id, r) })
-			return
+			return r, true
 		}
 	}
-}
-
-// record passes the result of a signal check to the metrics and the Read callback. red is the
-// number of consecutive failures so far, and record returns its new value.
-func (w *Watcher) record(id string, r Reading, red int) int {
-	w.metrics.read(r.Green)
-	if w.opts.Read != nil {
-		w.opts.Read(id, r)
-	}
-	if r.Green {
-		return 0
-	}
-	return red + 1
-}
-
-func (w *Watcher) abort(id string, r Reading) {
-	w.metrics.aborts.Inc()
-	w.opts.Logger.Warn("abort condition met, ending drill", "drill", id, "signal", r.Signal, "seen", r.Text)
-	w.opts.Abort(id, r)
+	return Reading{}, false
 }

@@ -130,7 +130,7 @@ func TestSignalAborts(t *testing.T) {
 				if n := len(got.all()); n != 1 {
 					t.Errorf("got %d aborts a minute later, want the one", n)
 				}
-				if n := testutil.ToFloat64(w.metrics.aborts); n != 1 {
+				if n := testutil.ToFloat64(w.aborts); n != 1 {
 					t.Errorf("got %v aborts counted, want 1", n)
 				}
 				if n, err := testutil.GatherAndCount(registry); err != nil || n != 4 {

@@ -72,17 +72,17 @@ func (s *rebuildSchedule) postpone(now time.Time) {
 // number of its participants that are reachable, and whether rebuilding could improve
 // the stored report. The caller must hold d.mu.
 func (d *Runner) rebuildState(r *drillRun, peers []members.Registration, now time.Time) (expected stage, reachable int, improvable bool) {
-	if r.ended.IsZero() || r.summary.finished() || d.find(r.spec.ID) != r {
+	if r.Ended.IsZero() || r.Summary.finished() || d.find(r.spec.ID) != r {
 		return 0, 0, false
 	}
 	reachable = 1
 	for _, peer := range peers {
-		if r.participants == nil || slices.ContainsFunc(r.participants, func(p drill.Participant) bool { return p.Name == peer.Name }) {
+		if r.Participants == nil || slices.ContainsFunc(r.Participants, func(p drill.Participant) bool { return p.Name == peer.Name }) {
 			reachable++
 		}
 	}
-	expected = expectedStage(r.ended, now)
-	return expected, reachable, r.summary.improvable(expected, reachable)
+	expected = expectedStage(r.Ended, now)
+	return expected, reachable, r.Summary.improvable(expected, reachable)
 }
 
 // maintainReports fetches and rebuilds the reports that need it. All nodes do so, but
@@ -224,9 +224,9 @@ func (d *Runner) storeIfBetter(data []byte) (kept bool, err error) {
 // hold d.mu.
 func (d *Runner) wants(e indexEntry) bool {
 	if r := d.find(e.ID); r != nil {
-		return !r.ended.IsZero() && e.Summary.replaces(r.summary)
+		return !r.Ended.IsZero() && e.Summary.replaces(r.Summary)
 	}
-	return len(d.runs) < maxDrills || e.Began.After(d.runs[0].began)
+	return len(d.runs) < maxDrills || e.Began.After(d.runs[0].Began)
 }
 
 // adopt makes a record the stored report of its drill, and adds the drill if this node
@@ -235,13 +235,13 @@ func (d *Runner) adopt(spec drill.Spec, rec *record) *drillRun {
 	s := &rec.Drill
 	r := d.find(spec.ID)
 	if r == nil {
-		r = s.run(spec)
+		r = &drillRun{spec: spec, savedState: s.savedState, settled: true}
 		d.add(r)
 	}
-	if r.ended.Sub(s.Ended) > drill.Settle { // this node was down or isolated when the drill ended
-		r.ended, r.cause, r.by, r.why = s.Ended, s.Cause, s.By, s.Why
+	if r.Ended.Sub(s.Ended) > drill.Settle { // this node was down or isolated when the drill ended
+		r.Ended, r.Cause, r.By, r.Why = s.Ended, s.Cause, s.By, s.Why
 	}
-	r.participants, r.summary = withParticipants(r.participants, s.Participants...), &rec.Summary
+	r.Participants, r.Summary = withParticipants(r.Participants, s.Participants...), &rec.Summary
 	return r
 }
 
@@ -251,7 +251,7 @@ func (d *Runner) storedReport(r *drillRun) ([]byte, *drill.Report, error) {
 	d.saving.Lock()
 	defer d.saving.Unlock()
 	d.mu.Lock()
-	data, stored := r.unsaved, r.summary != nil
+	data, stored := r.unsaved, r.Summary != nil
 	d.mu.Unlock()
 	if !stored {
 		return nil, nil, fmt.Errorf("drill %s has no stored report", r.spec.ID)
@@ -265,10 +265,10 @@ func (d *Runner) storedReport(r *drillRun) ([]byte, *drill.Report, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if err != nil {
-		r.summary, r.rebuild = nil, rebuildSchedule{}
+		r.Summary, r.rebuild = nil, rebuildSchedule{}
 		return nil, nil, errors.Join(loadErr, err)
 	}
-	r.summary = &rec.Summary // the file may be the previous generation
+	r.Summary = &rec.Summary // the file may be the previous generation
 	return data, report, nil
 }
 
@@ -289,7 +289,7 @@ func (d *Runner) lookup(ctx context.Context, id string) (*drillRun, error) {
 func (d *Runner) reportOf(ctx context.Context, r *drillRun) *drill.Report {
 	for range 2 { // the second attempt replaces an unreadable file
 		d.mu.Lock()
-		running, finished := r.ended.IsZero(), r.summary.finished()
+		running, finished := r.Ended.IsZero(), r.Summary.finished()
 		d.mu.Unlock()
 		if running {
 			break

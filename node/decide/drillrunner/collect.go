@@ -25,11 +25,11 @@ var errNotRegistered = errors.New("node has left the cluster")
 func (d *Runner) collect(ctx context.Context, r *drillRun) *drill.Timeline {
 	t := drill.NewTimeline(r.spec)
 	d.mu.Lock()
-	t.Participants, t.Monitors = slices.Clone(r.participants), r.monitors
-	ended := cmp.Or(r.ended, time.Now())
+	t.Participants, t.Monitors = slices.Clone(r.Participants), r.Monitors
+	ended := cmp.Or(r.Ended, time.Now())
 	for _, other := range d.runs {
-		if !other.ended.IsZero() && other.began.Before(r.began) && overlap(d.opts.Snapshots.Load(), &r.spec, &other.spec) {
-			t.PreviousEnd = max(t.PreviousEnd, drill.StampOf(other.ended))
+		if !other.Ended.IsZero() && other.Began.Before(r.Began) && overlap(d.opts.Snapshots.Load(), &r.spec, &other.spec) {
+			t.PreviousEnd = max(t.PreviousEnd, drill.StampOf(other.Ended))
 		}
 	}
 	d.mu.Unlock()
@@ -105,7 +105,7 @@ const joinTime = time.Minute
 // node that had stopped or crashed before the drill has no requests to count. A new node
 // takes part once it reports a plan, or after joinTime. The caller must hold d.mu.
 func (d *Runner) noteParticipants(r *drillRun) {
-	r.participants = withParticipants(r.participants, drill.Participant{Name: d.opts.Node, Gateway: d.opts.Roles.Gateway})
+	r.Participants = withParticipants(r.Participants, drill.Participant{Name: d.opts.Node, Gateway: d.opts.Roles.Gateway})
 	gossip, registered := d.opts.Peers.Gossip(), d.opts.Peers.Registered()
 	live := map[string]bool{}
 	for _, n := range registered {
@@ -118,7 +118,7 @@ func (d *Runner) noteParticipants(r *drillRun) {
 			continue
 		}
 		if live[n.Name] || n.State == intent.Active && stillServes(d.opts.Snapshots.Load(), &n, live) {
-			r.participants = withParticipants(r.participants, participantOf(n.Node))
+			r.Participants = withParticipants(r.Participants, participantOf(n.Node))
 		}
 	}
 }

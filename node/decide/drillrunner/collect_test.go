@@ -53,7 +53,7 @@ func TestParticipants(t *testing.T) {
 	for name, want := range map[string]bool{
 		"crashed-before": false, "crashes-during": true, "joins": true, "w": true, "has-no-plan-yet": false,
 	} {
-		if got := slices.Contains(r.participants, drill.Participant{Name: name}); got != want {
+		if got := slices.Contains(r.Participants, drill.Participant{Name: name}); got != want {
 			t.Errorf("%s takes part: got %v, want %v", name, got, want)
 		}
 	}

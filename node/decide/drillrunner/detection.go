@@ -85,7 +85,7 @@ func (d *Runner) noteDetection(r *drillRun, l *snapshot.Live, now time.Time) {
 		return
 	}
 	down := markedDown(l, &r.spec)
-	switch running := r.ended.IsZero(); {
+	switch running := r.Ended.IsZero(); {
 	case running && down && !r.detected:
 		r.detected, r.leaving = true, anyStays(l, &r.spec)
 		r.recorder.Mark(now, drill.Mark{Kind: drill.Detected}, d.drillCounts(l, &r.spec))

@@ -115,13 +115,9 @@ type Runner struct {
 
 // drillRun is one drill as this node sees it.
 type drillRun struct {
+	savedState
 	spec     drill.Spec
-	node     string // the node that started the drill
-	began    time.Time
 	applied  time.Time // when the drill took effect, by this node's clock; zero after a restart
-	ended    time.Time // zero while the drill is running
-	cause    drill.Cause
-	by, why  string
 	recorder *drill.Recorder
 	yielding bool
 	saved    time.Time
@@ -137,11 +133,7 @@ type drillRun struct {
 	examined uint64                // the number of the snapshot that results describe
 	check    recoveryCheck
 
-	participants []drill.Participant // nil if an earlier release recorded the drill
-	monitors     []drill.Monitor     // the monitor settings at the start of the drill
-
-	summary    *summary // of the stored report; nil if there is none
-	unsaved    []byte   // the stored record, if it could not be written to disk
+	unsaved    []byte // the stored record, if it could not be written to disk
 	rebuild    rebuildSchedule
 	refreshing chan struct{} // closed when the running refresh ends; nil if none is running
 }
@@ -197,11 +189,11 @@ func (d *Runner) findLocking(id string) *drillRun {
 // one that has ended. The caller must hold d.mu.
 func (d *Runner) add(r *drillRun) {
 	at := len(d.runs)
-	for !r.ended.IsZero() && at > 0 && d.runs[at-1].began.After(r.began) {
+	for !r.Ended.IsZero() && at > 0 && d.runs[at-1].Began.After(r.Began) {
 		at--
 	}
 	d.runs = slices.Insert(d.runs, at, r)
-	if oldest := slices.IndexFunc(d.runs, func(r *drillRun) bool { return !r.ended.IsZero() }); len(d.runs) > maxDrills && oldest >= 0 {
+	if oldest := slices.IndexFunc(d.runs, func(r *drillRun) bool { return !r.Ended.IsZero() }); len(d.runs) > maxDrills && oldest >= 0 {
 		d.evicted = append(d.evicted, d.runs[oldest].spec.ID)
 		d.runs = slices.Delete(d.runs, oldest, oldest+1)
 	}
@@ -233,15 +225,15 @@ func (d *Runner) Follow(next *snapshot.Live) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for id, h := range is {
-		if r := d.find(id); r == nil || !r.ended.IsZero() {
+		if r := d.find(id); r == nil || !r.Ended.IsZero() {
 			d.beginDrill(h, next, now)
 		}
 	}
 	for _, r := range d.runs {
-		if _, on := is[r.spec.ID]; !on && r.ended.IsZero() {
+		if _, on := is[r.spec.ID]; !on && r.Ended.IsZero() {
 			d.drillOver(r, next, now, d.drillCounts(next, &r.spec))
 		}
-		if r.ended.IsZero() {
+		if r.Ended.IsZero() {
 			d.endIfRemoved(r, next)
 			r.live = next
 		}
@@ -255,7 +247,7 @@ func (d *Runner) Follow(next *snapshot.Live) {
 func (d *Runner) specs() []drill.Spec {
 	var out []drill.Spec
 	for _, r := range d.runs {
-		if r.ended.IsZero() {
+		if r.Ended.IsZero() {
 			out = append(out, r.spec)
 		}
 	}
@@ -271,10 +263,10 @@ func (d *Runner) beginDrill(h *intent.Held, l *snapshot.Live, now time.Time) {
 	spec.By = h.By
 	counts := d.before.of(&spec)
 	r := &drillRun{
-		spec: spec, node: d.opts.Peers.NameOf(cluster.NodeID(h.ID.Node)), began: h.ID.Time.Wall(), applied: now.Add(-h.Age),
+		spec: spec, applied: now.Add(-h.Age), before: d.before,
 		recorder: drill.NewRecorder(spec.ID, d.opts.Node, d.opts.Location, d.baselines[spec.Profile], now),
-		monitors: monitorsOf(l, &spec), before: d.before,
 	}
+	r.Node, r.Began, r.Monitors = d.opts.Peers.NameOf(cluster.NodeID(h.ID.Node)), h.ID.Time.Wall(), monitorsOf(l, &spec)
 	for _, id := range drilledProfiles(l, &spec) {
 		d.opts.Counters().Profile(l.Service.Plan.Profiles[id].Name).MarkOpen(now)
 	}
@@ -283,7 +275,7 @@ func (d *Runner) beginDrill(h *intent.Held, l *snapshot.Live, now time.Time) {
 	// If this node has restarted since the drill began, it has already recorded the
 	// decision.
 	if h.ID.Node == intent.NodeID(d.opts.Peers.ID()) && now.Add(-h.Age).After(d.opts.Group.Started()) {
-		decided := r.began // not now, because other nodes may have applied the drill before this node saved it
+		decided := r.Began // not now, because other nodes may have applied the drill before this node saved it
 		if decided.After(now) {
 			decided = now
 		}
@@ -291,7 +283,7 @@ func (d *Runner) beginDrill(h *intent.Held, l *snapshot.Live, now time.Time) {
 	}
 	r.recorder.Mark(now, drill.Mark{Kind: drill.Applied}, counts)
 	d.add(r)
-	d.event(&spec, api.Event{Kind: catalogue.DrillStarted, Key: "drill/" + spec.ID, At: r.began, By: h.By, Reason: h.Reason},
+	d.event(&spec, api.Event{Kind: catalogue.DrillStarted, Key: "drill/" + spec.ID, At: r.Began, By: h.By, Reason: h.Reason},
 		"%s drill of %s started for %s by %s%s", spec.Mode, spec.Subject(), spec.For, api.DescribeCaller(h.By), because(h.Reason))
 }
 
@@ -316,8 +308,8 @@ func (d *Runner) drillOver(r *drillRun, l *snapshot.Live, now time.Time, counts 
 	d.noteProfiles(r)
 	r.recorder.SampleResults(&r.spec, now, d.readCounters(l).profiles)
 	r.live, r.before, r.results = nil, counters{}, nil
-	r.ended, r.cause, r.saved = now, drill.Expired, time.Time{}
-	at := r.began.Add(r.spec.For)
+	r.Ended, r.Cause, r.saved = now, drill.Expired, time.Time{}
+	at := r.Began.Add(r.spec.For)
 	if at.After(now) {
 		at = now
 	}
@@ -328,13 +320,13 @@ func (d *Runner) drillOver(r *drillRun, l *snapshot.Live, now time.Time, counts 
 		}
 		var end drillEnd
 		if json.Unmarshal(h.Detail, &end) == nil && end.Drill == r.spec.ID {
-			r.cause, r.by, r.why, at = end.Cause, h.By, end.Why, h.ID.Time.Wall()
+			r.Cause, r.By, r.Why, at = end.Cause, h.By, end.Why, h.ID.Time.Wall()
 			r.recorder.Mark(now, drill.Mark{Kind: drill.Over, Cause: end.Cause, By: h.By, Text: end.Why}, counts)
 		}
 	}
 	r.recorder.Mark(now, drill.Mark{Kind: drill.Lifted}, counts)
-	d.event(&r.spec, api.Event{Kind: catalogue.DrillEnded, Key: "drill/" + r.spec.ID + "/ended", At: at, By: r.by, Reason: r.why},
-		"%s drill of %s has ended: %s%s", r.spec.Mode, r.spec.Subject(), r.cause.Label(), because(r.why))
+	d.event(&r.spec, api.Event{Kind: catalogue.DrillEnded, Key: "drill/" + r.spec.ID + "/ended", At: at, By: r.By, Reason: r.Why},
+		"%s drill of %s has ended: %s%s", r.spec.Mode, r.spec.Subject(), r.Cause.Label(), because(r.Why))
 }
 
 // drillEnd is the detail stored with the override that ends a drill.
@@ -366,7 +358,7 @@ func (d *Runner) yieldIfNeeded(l *snapshot.Live) {
 		return
 	}
 	for _, r := range d.runs {
-		if r.yielding || !r.ended.IsZero() {
+		if r.yielding || !r.Ended.IsZero() {
 			continue
 		}
 		if why, must := yields(l, &r.spec); must {
@@ -389,7 +381,7 @@ func (d *Runner) Measure() {
 	d.addBaselines(now, counts)
 	var toSave []*drillRun
 	for _, r := range d.runs {
-		if r.recorder != nil && r.ended.IsZero() {
+		if r.recorder != nil && r.Ended.IsZero() {
 			r.recorder.SampleResults(&r.spec, now, counts.profiles)
 			d.checkRecovery(r, l, now)
 		}
@@ -413,8 +405,8 @@ func (d *Runner) Measure() {
 // sample adds the counters to the log of a drill, and reports whether the log should be
 // saved now. The caller must hold d.mu.
 func (d *Runner) sample(r *drillRun, now time.Time, counts drill.Counts) (save bool) {
-	running := r.ended.IsZero()
-	r.settled = !running && now.Sub(r.ended) > afterDrill
+	running := r.Ended.IsZero()
+	r.settled = !running && now.Sub(r.Ended) > afterDrill
 	if !r.settled {
 		r.recorder.Sample(now, counts)
 		d.noteNetworks(r)
@@ -423,7 +415,7 @@ func (d *Runner) sample(r *drillRun, now time.Time, counts drill.Counts) (save b
 		d.noteProfiles(r)
 		d.noteParticipants(r)
 	}
-	progressed := !running && stageOf(now.Sub(r.ended)) != stageOf(r.saved.Sub(r.ended))
+	progressed := !running && stageOf(now.Sub(r.Ended)) != stageOf(r.saved.Sub(r.Ended))
 	if save = r.settled || progressed || now.Sub(r.saved) > drillSaveEvery; save {
 		r.saved = now
 	}
@@ -433,7 +425,7 @@ func (d *Runner) sample(r *drillRun, now time.Time, counts drill.Counts) (save b
 // noteNetworks records the networks of clients that still arrive at this node's
 // location.
 func (d *Runner) noteNetworks(r *drillRun) {
-	if !d.opts.Roles.Gateway || r.spec.Location != d.opts.Location || !r.ended.IsZero() {
+	if !d.opts.Roles.Gateway || r.spec.Location != d.opts.Location || !r.Ended.IsZero() {
 		return
 	}
 	var list []drill.Network
@@ -451,7 +443,7 @@ func (d *Runner) noteNetworks(r *drillRun) {
 		}
 		list = append(list, x)
 	}
-	r.recorder.SetNetworks(list, false)
+	r.recorder.SetNetworks(list)
 }
 
 // signalRead stores the reading of an abort signal, and marks a failed one in the log.

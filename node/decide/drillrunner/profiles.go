@@ -81,14 +81,10 @@ func yields(l *snapshot.Live, s *drill.Spec) (why string, yields bool) {
 				locations = append(locations, drill.Member{Location: p.Name, Tier: l.Assess(p.Name).Rank})
 			}
 		}
-		return drill.Yields(s.Location, locations)
-	}
-	id, known := l.Structure.ProfileID(s.Profile)
-	if !known {
-		return "", false // this node's plan may be out of date
-	}
-	for location, a := range l.AssessProfile(id) {
-		locations = append(locations, drill.Member{Location: location, Tier: a.Rank})
+	} else if id, known := l.Structure.ProfileID(s.Profile); known { // this node's plan may be out of date
+		for location, a := range l.AssessProfile(id) {
+			locations = append(locations, drill.Member{Location: location, Tier: a.Rank})
+		}
 	}
 	return drill.Yields(s.Location, locations)
 }
@@ -159,15 +155,11 @@ func stillAnswered(l *snapshot.Live, s *drill.Spec, profile routing.ProfileID, t
 	return there[0], slices.ContainsFunc(l.Snapshot.PossibleAnswers(profile, drained), throughGeneratedName)
 }
 
-func endpointOf(l *snapshot.Live, id routing.EndpointID) (routing.ProfileID, *routing.Endpoint) {
-	profile, i := l.Structure.Endpoint(id)
-	return profile, &l.Service.Plan.Profiles[profile].Endpoints[i]
-}
-
 // whyStayed explains why an endpoint is still in the answers of a profile.
 // If health checks were merely too slow, more frequent probes or a longer drill will help.
 func whyStayed(l *snapshot.Live, s *drill.Spec, profile routing.ProfileID, id routing.EndpointID) string {
-	owner, e := endpointOf(l, id)
+	owner, i := l.Structure.Endpoint(id)
+	e := &l.Service.Plan.Profiles[owner].Endpoints[i]
 	name := fmt.Sprintf("endpoint %s/%s", l.Service.Plan.Profiles[owner].Name, e.Name)
 	switch _, bound := l.PositionOf(id); {
 	case !bound:

@@ -28,9 +28,9 @@ type recoveryCheck struct {
 func (d *Runner) checkRecovery(r *drillRun, l *snapshot.Live, now time.Time) {
 	precedes := func(n members.Registration) bool { return n.Name < d.opts.Node }
 	due := !r.spec.Context.DNSOnly && !r.check.running && !now.Before(r.check.next)
-	_, detection := drill.DetectionRange(r.monitors)
+	_, detection := drill.DetectionRange(r.Monitors)
 	expected := map[drill.Mode]time.Duration{drill.Loss: r.spec.Context.TTL, drill.Outage: r.spec.Context.TTL + detection}
-	if !due || now.Sub(r.began) < expected[r.spec.Mode] || slices.ContainsFunc(d.opts.Peers.Reachable(), precedes) {
+	if !due || now.Sub(r.Began) < expected[r.spec.Mode] || slices.ContainsFunc(d.opts.Peers.Reachable(), precedes) {
 		return
 	}
 	r.check.running = true
@@ -105,7 +105,7 @@ func (d *Runner) anotherWasLost(location routing.LocationName) bool {
 	defer d.mu.Unlock()
 	for _, r := range d.runs {
 		failsProbes := r.spec.Mode != drill.Drain && r.spec.Profile == "" && r.spec.Portion() == 1
-		if r.spec.Location != location && failsProbes && time.Since(r.ended) < time.Minute {
+		if r.spec.Location != location && failsProbes && time.Since(r.Ended) < time.Minute {
 			return true
 		}
 	}

@@ -40,8 +40,8 @@ func (d *Runner) serveIndex(context.Context, cluster.NodeID, rpc.None) ([]indexE
 	defer d.mu.Unlock()
 	var index []indexEntry
 	for _, r := range slices.Backward(d.runs) {
-		if r.summary != nil {
-			index = append(index, indexEntry{ID: r.spec.ID, Began: r.began, Summary: *r.summary})
+		if r.Summary != nil {
+			index = append(index, indexEntry{ID: r.spec.ID, Began: r.Began, Summary: *r.Summary})
 		}
 	}
 	return index, nil

@@ -34,18 +34,18 @@ func (d *Runner) showDrill(r *drillRun) api.Drill {
 	s := &r.spec
 	out := api.Drill{
 		ID: s.ID, Location: string(s.Location), Profile: string(s.Profile), Mode: string(s.Mode), State: string(drill.Running), By: s.By, Reason: s.Reason,
-		Schedule: s.Schedule, At: r.began.UTC(), Until: r.began.Add(s.For).UTC(), Hypothesis: showHypothesis(s.Hypothesis),
-		Ended: api.Instant(r.ended), AbortedBy: r.by, Why: r.why, DNSOnly: s.Context.DNSOnly,
+		Schedule: s.Schedule, At: r.Began.UTC(), Until: r.Began.Add(s.For).UTC(), Hypothesis: showHypothesis(s.Hypothesis),
+		Ended: api.Instant(r.Ended), AbortedBy: r.By, Why: r.Why, DNSOnly: s.Context.DNSOnly,
 	}
 	if s.Portion() < 1 {
 		out.Share = fmt.Sprintf("%.4g%%", 100*s.Portion())
 	}
-	if !r.ended.IsZero() {
-		out.State, out.End = string(drill.Ended), string(r.cause)
-		out.Provisional = expectedStage(r.ended, time.Now()) == stageEnded
+	if !r.Ended.IsZero() {
+		out.State, out.End = string(drill.Ended), string(r.Cause)
+		out.Provisional = expectedStage(r.Ended, time.Now()) == stageEnded
 	}
-	if r.summary != nil {
-		out.Verdict = showResult(r.summary.Verdict)
+	if r.Summary != nil {
+		out.Verdict = showResult(r.Summary.Verdict)
 	}
 	for _, g := range s.Signals.Block {
 		out.Signals = append(out.Signals, api.SignalState{Name: g.Name, Kind: "block", Good: true})
@@ -53,7 +53,7 @@ func (d *Runner) showDrill(r *drillRun) api.Drill {
 	for _, g := range s.Signals.Abort {
 		last, read := r.readings[g.Name]
 		out.Signals = append(out.Signals, api.SignalState{
-			Name: g.Name, Kind: "abort", Good: (last.Green || !read) && r.by != drill.SignalBy(g.Name), Value: last.Text, At: api.Instant(last.At),
+			Name: g.Name, Kind: "abort", Good: (last.Green || !read) && r.By != drill.SignalBy(g.Name), Value: last.Text, At: api.Instant(last.At),
 		})
 	}
 	return out
@@ -68,8 +68,7 @@ func showHypothesis(h drill.Hypothesis) *api.DrillHypothesis {
 		MaxDetectionSeconds: h.MaxDetectionSeconds, MaxDNSSeconds: h.MaxDNSSeconds, MaxRecoverySeconds: h.MaxRecoverySeconds,
 	}
 	if h.MaxErrors != nil {
-		most := int64(*h.MaxErrors) //nolint:gosec // came from an int64
-		out.MaxErrors = &most
+		out.MaxErrors = new(int64(*h.MaxErrors)) //nolint:gosec // came from an int64
 	}
 	return out
 }

@@ -69,11 +69,7 @@ func (n signalMetrics) Value(_ context.Context, query string) (float64, error) {
 func matches(m *dto.Metric, labels map[string]string) bool {
 	found := 0
 	for _, l := range m.GetLabel() {
-		want, asked := labels[l.GetName()]
-		if asked && want != l.GetValue() {
-			return false
-		}
-		if asked {
+		if want, asked := labels[l.GetName()]; asked && want == l.GetValue() {
 			found++
 		}
 	}
@@ -81,18 +77,8 @@ func matches(m *dto.Metric, labels map[string]string) bool {
 }
 
 // valueOf returns the value of a counter or gauge, or the sample count of a histogram
-// or summary.
+// or summary. A metric has one type, and the getters of the others return zero.
 func valueOf(m *dto.Metric) float64 {
-	switch {
-	case m.GetCounter() != nil:
-		return m.GetCounter().GetValue()
-	case m.GetGauge() != nil:
-		return m.GetGauge().GetValue()
-	case m.GetHistogram() != nil:
-		return float64(m.GetHistogram().GetSampleCount())
-	case m.GetSummary() != nil:
-		return float64(m.GetSummary().GetSampleCount())
-	default:
-		return m.GetUntyped().GetValue()
-	}
+	samples := m.GetHistogram().GetSampleCount() + m.GetSummary().GetSampleCount()
+	return m.GetCounter().GetValue() + m.GetGauge().GetValue() + m.GetUntyped().GetValue() + float64(samples)
 }

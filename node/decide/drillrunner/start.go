@@ -51,15 +51,13 @@ func specOf(o api.DrillOrder, t api.ChangeOptions, now time.Time) (drill.Spec, e
 	}
 	spec := drill.Spec{
 		ID:       fmt.Sprintf("%s-%s", name, strings.ToLower(now.UTC().Format("20060102t150405.000z"))),
-		Location: name, Profile: routing.ProfileName(o.Profile), Mode: drill.Mode(o.Mode), For: length, Force: o.Force, Reason: t.Reason, By: t.By,
+		Location: name, Profile: routing.ProfileName(o.Profile), For: length, Force: o.Force, Reason: t.Reason, By: t.By,
 	}
 	spec.ID, spec.Limited = strings.ReplaceAll(spec.ID, ".", "-"), len(t.Profiles) > 0
 	if o.Profile != "" { // drills of different profiles can start at the same time
 		spec.ID = fmt.Sprintf("%s-%08x", spec.ID[max(0, len(spec.ID)-54):], crc32.ChecksumIEEE([]byte(o.Profile)))
 	}
-	if o.Mode == "" {
-		spec.Mode = drill.Drain
-	}
+	spec.Mode = cmp.Or(drill.Mode(o.Mode), drill.Drain)
 	if spec.Share, err = shareOf(o.Share); err != nil {
 		return spec, err
 	}
@@ -69,8 +67,7 @@ func specOf(o api.DrillOrder, t api.ChangeOptions, now time.Time) (drill.Spec, e
 			MaxDetectionSeconds: h.MaxDetectionSeconds, MaxDNSSeconds: h.MaxDNSSeconds, MaxRecoverySeconds: h.MaxRecoverySeconds,
 		}
 		if h.MaxErrors != nil {
-			most := uint64(max(0, *h.MaxErrors))
-			spec.Hypothesis.MaxErrors = &most
+			spec.Hypothesis.MaxErrors = new(uint64(max(0, *h.MaxErrors)))
 		}
 	}
 	if spec.Signals.Block, err = signalsOf(o.Block); err != nil {
@@ -203,10 +200,7 @@ func (d *Runner) precheck(ctx context.Context, l *snapshot.Live, spec drill.Spec
 	if id, known := l.Structure.ProfileID(spec.Profile); known && spec.Profile != "" {
 		narrowPrecheck(&in, l, id)
 	}
-	blocking, _ := conflicts(l, &spec)
-	for _, other := range blocking {
-		in.Running = append(in.Running, drill.ActiveDrill{ID: other.ID, Location: other.Location})
-	}
+	in.Running, _ = conflicts(l, &spec)
 	if spec.Mode == drill.Outage {
 		in.Outage = d.outageInput(l, &spec)
 	}
@@ -282,8 +276,6 @@ func (d *Runner) clearDrill(ctx context.Context, id string, cause drill.Cause, w
 	return out, err
 }
 
-var errShare = errors.New("must be a percentage between 1% and 100%")
-
 // shareOf parses a percentage of clients and returns it as a fraction. An empty text
 // gives 0, which means all clients.
 func shareOf(text string) (float64, error) {
@@ -292,7 +284,7 @@ func shareOf(text string) (float64, error) {
 	}
 	var percent float64
 	if _, err := fmt.Sscanf(text, "%f%%", &percent); err != nil || percent <= 0 || percent > 100 {
-		return 0, fmt.Errorf("share %q %w", text, errShare)
+		return 0, fmt.Errorf("share %q must be a percentage between 1%% and 100%%", text)
 	}
 	return percent / 100, nil
 }

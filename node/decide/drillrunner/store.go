@@ -19,36 +19,30 @@ import (
 // drillsFile is the state file with the list of drills.
 const drillsFile = "drills"
 
+// savedState is the part of a drillRun that is saved as it is.
+type savedState struct {
+	Node  string      `json:"node"` // the node that started the drill
+	Began time.Time   `json:"began"`
+	Ended time.Time   `json:"ended,omitzero"` // zero while the drill is running
+	Cause drill.Cause `json:"cause,omitempty"`
+	By    string      `json:"by,omitempty"`
+	Why   string      `json:"why,omitempty"`
+
+	Participants []drill.Participant `json:"participants,omitempty"` // nil if an earlier release recorded the drill
+	Monitors     []drill.Monitor     `json:"monitors,omitempty"`     // the monitor settings at the start of the drill
+	Summary      *summary            `json:"summary,omitempty"`      // of the stored report; nil if there is none
+}
+
 // storedDrill is the form in which a drill is saved.
 type storedDrill struct {
-	Spec  json.RawMessage `json:"spec"`
-	Node  string          `json:"node"`
-	Began time.Time       `json:"began"`
-	Ended time.Time       `json:"ended,omitzero"`
-	Cause drill.Cause     `json:"cause,omitempty"`
-	By    string          `json:"by,omitempty"`
-	Why   string          `json:"why,omitempty"`
-
-	Participants []drill.Participant `json:"participants,omitempty"`
-	Monitors     []drill.Monitor     `json:"monitors,omitempty"`
-	Summary      *summary            `json:"summary,omitempty"` // describes the stored report
+	Spec json.RawMessage `json:"spec"`
+	savedState
 }
 
 // stored converts a run to its saved form. The caller must hold the Runner's mu.
 func (r *drillRun) stored() (storedDrill, error) {
 	spec, err := r.spec.Encode()
-	return storedDrill{
-		Spec: spec, Node: r.node, Began: r.began, Ended: r.ended, Cause: r.cause, By: r.by, Why: r.why,
-		Participants: r.participants, Monitors: r.monitors, Summary: r.summary,
-	}, err
-}
-
-// run is the inverse of drillRun.stored. The returned run records no measurements.
-func (s *storedDrill) run(spec drill.Spec) *drillRun {
-	return &drillRun{
-		spec: spec, node: s.Node, began: s.Began, ended: s.Ended, cause: s.Cause, by: s.By, why: s.Why, settled: true,
-		participants: s.Participants, monitors: s.Monitors, summary: s.Summary,
-	}
+	return storedDrill{spec, r.savedState}, err
 }
 
 // logFile returns the name of the state file with this node's measurements of a drill.
@@ -125,8 +119,8 @@ func (d *Runner) loadDrills() {
 		if err != nil {
 			continue
 		}
-		r := list[i].run(spec)
-		if r.ended.IsZero() {
+		r := &drillRun{spec: spec, savedState: list[i].savedState, settled: true}
+		if r.Ended.IsZero() {
 			d.resumeLog(r)
 		}
 		d.runs = append(d.runs, r)
