@@ -81,7 +81,7 @@ func (r *Stage) newViews(
 	c := b.Config
 	v := views.New(views.Options{
 		Self: b.Describe(), Started: b.Group.Started(), DataDir: c.DataDir, Probe: c.Probe, Cluster: c.Cluster,
-		Registry: b.Members, Peers: b.Members, Leaving: b.Self.Leaving, Keys: b.GossipKeys, Records: b.Records,
+		Peers: b.Members, Leaving: b.Self.Leaving, Keys: b.GossipKeys, Records: b.Records,
 		TimeFor: b.Clocks.TimeFor, Problems: b.Problems, DiskError: b.Files.Disk().Failed, Redactor: b.Redactor,
 		Snapshots: st.Publisher, Journal: st.Journal, FindProblems: st.FindProblems,
 		Plans: d.Plans.Status, Primary: d.Plans.Role.Primary, Promote: d.Plans.Editor.Promote, Overrides: d.Overrides,

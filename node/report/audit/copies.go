@@ -9,6 +9,7 @@ import (
 	"meridian/admin"
 	"meridian/admin/api"
 	"meridian/internal/backoff"
+	"meridian/internal/storage/segmentlog"
 	"meridian/node/base/history"
 	"meridian/node/base/lifecycle"
 )
@@ -60,7 +61,7 @@ type record struct {
 // New returns Copies that receive the new entries of o.Log.
 func New(o Options) *Copies {
 	c := &Copies{
-		opts: o, index: newIndex(o.Store.Log(history.Audit)),
+		opts: o, index: &index{log: o.Store.Log(history.Audit), cached: map[segmentlog.ID]*summary{}},
 		queries: make(chan struct{}, maxQueries), probes: make(chan struct{}, 1),
 	}
 	if o.Log != nil {

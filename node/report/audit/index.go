@@ -31,10 +31,6 @@ type index struct {
 	cached map[segmentlog.ID]*summary
 }
 
-func newIndex(log *segmentlog.Log) *index {
-	return &index{log: log, cached: map[segmentlog.ID]*summary{}}
-}
-
 // summaries describes the segments of a node, or of all nodes if it is "", in the order in which
 // they were written. It reads only those that have changed.
 func (x *index) summaries(ctx context.Context, node string) (out []*summary, err error) {

@@ -61,7 +61,8 @@ func hostOf(m *configs.Monitor) string {
 
 // findFailures assigns the causes. The targets in unconfirmed count as down.
 func findFailures(l *snapshot.Live, nodes []Node, unconfirmed map[healthprobe.TargetID]bool) *failures {
-	f := &failures{Live: l, nodes: nodes, silent: silentLocations(nodes), targets: map[healthprobe.TargetID]string{}}
+	f := &failures{Live: l, nodes: nodes, targets: map[healthprobe.TargetID]string{}}
+	f.silent, _ = SilentLocations(nodes)
 	locations, hosts := map[routing.LocationName]*tally{}, map[string]*tally{}
 	var down []*configs.Monitor
 	for i := range l.Service.Monitors {
@@ -88,28 +89,24 @@ func findFailures(l *snapshot.Live, nodes []Node, unconfirmed map[healthprobe.Ta
 	return f
 }
 
-func silentLocations(nodes []Node) map[routing.LocationName]time.Time {
-	silent := map[routing.LocationName]time.Time{}
+// SilentLocations returns the last report of each location whose nodes are all silent, and the number
+// of all locations.
+func SilentLocations(nodes []Node) (silent map[routing.LocationName]time.Time, locations int) {
+	silent, reports := map[routing.LocationName]time.Time{}, map[routing.LocationName]bool{}
 	for _, n := range nodes {
+		reports[n.Location] = reports[n.Location] || n.Silent.IsZero()
 		if n.Silent.After(silent[n.Location]) {
 			silent[n.Location] = n.Silent
 		}
 	}
-	for _, n := range nodes {
-		if n.Silent.IsZero() {
-			delete(silent, n.Location)
-		}
-	}
-	return silent
+	maps.DeleteFunc(silent, func(at routing.LocationName, _ time.Time) bool { return reports[at] })
+	return silent, len(reports)
 }
 
 // lacksMajority reports whether at least half of the locations that have nodes are silent.
 func lacksMajority(nodes []Node) bool {
-	all := map[routing.LocationName]bool{}
-	for _, n := range nodes {
-		all[n.Location] = true
-	}
-	return len(all) > 0 && 2*len(silentLocations(nodes)) >= len(all)
+	silent, locations := SilentLocations(nodes)
+	return locations > 0 && 2*len(silent) >= locations
 }
 
 func (f *failures) isSilent(at routing.LocationName) bool { return !f.silent[at].IsZero() }

@@ -58,24 +58,19 @@ type Failure struct {
 func (f *Finder) OfTarget(l *snapshot.Live, id healthprobe.TargetID, firstProbe time.Time) Failure {
 	known := f.latest.Load()
 	if known == nil || known.live.Value() != l {
-		found := findFailures(l, f.opts.Nodes(), nil)
-		known = &targetCauses{live: weak.Make(l), causes: found.targets, silent: found.silent, doubted: f.doubted()}
+		found, doubted := findFailures(l, f.opts.Nodes(), nil), map[healthprobe.TargetID]bool{}
+		for _, v := range f.opts.Verdicts() {
+			if v.Doubted {
+				doubted[v.Target] = true
+			}
+		}
+		known = &targetCauses{live: weak.Make(l), causes: found.targets, silent: found.silent, doubted: doubted}
 		f.latest.Store(known)
 	}
 	out := Failure{Cause: known.causes[id], Began: firstProbe, Doubted: known.doubted[id]}
 	if m := l.Index.Monitor[id]; m != nil {
 		if out.Began = onset(firstProbe, known.silent[l.LocationOf(m)]); isEndpoint(m) {
 			out.Address = hostOf(m)
-		}
-	}
-	return out
-}
-
-func (f *Finder) doubted() map[healthprobe.TargetID]bool {
-	out := map[healthprobe.TargetID]bool{}
-	for _, v := range f.opts.Verdicts() {
-		if v.Doubted {
-			out[v.Target] = true
 		}
 	}
 	return out

@@ -28,14 +28,12 @@ func (f *Finder) Group(l *snapshot.Live, problems []api.Problem) []api.Cause {
 	if l != nil && slices.ContainsFunc(problems, func(p api.Problem) bool { return isSerious(&p) }) {
 		g = &grouping{failures: findFailures(l, f.opts.Nodes(), unconfirmed(problems)), hits: map[routing.ProfileID][]hit{}}
 		g.findBackends(problems, f.opts.BackendProfiles)
-	}
-	for i := range problems {
-		// A wrong check is not the result of a failure, and its advice must not be hidden below one.
-		if p := &problems[i]; g != nil && isSerious(p) && p.Code != catalogue.CheckNeverPassed {
-			p.Cause = g.causeOf(p)
+		for i := range problems {
+			// A wrong check is not the result of a failure, and its advice must not be hidden below one.
+			if p := &problems[i]; isSerious(p) && p.Code != catalogue.CheckNeverPassed {
+				p.Cause = g.causeOf(p)
+			}
 		}
-	}
-	if g != nil {
 		g.groupOutages(problems)
 	}
 	groupRest(problems)

@@ -58,24 +58,26 @@ type query struct {
 }
 
 // run validates a request, and calls answer once the records are up to date.
-func (r *Reader) run(ctx context.Context, in api.TrafficQuery, answer func(*query) error) error {
-	if now := time.Now(); in.Until.IsZero() || in.Until.After(now) {
-		in.Until = now
-	}
-	in.Since = cmp.Or(in.Since, in.Until.Add(-time.Hour))
-	if length := in.Until.Sub(in.Since); length < time.Millisecond || length > maxPeriod {
-		return api.Errorf(api.Invalid, "since: %s must be in the past, and before until by at most 10 years", in.Since.UTC().Format(time.RFC3339))
-	}
-	q := &query{
-		period:   drill.Period{From: drill.StampOf(in.Since), To: drill.StampOf(in.Until)},
-		profiles: map[string]bool{"": true}, locations: map[routing.LocationName]bool{"": true},
-	}
-	r.refresh(ctx, q)
-	err := answer(q)
-	if err = cmp.Or(err, q.err, ctx.Err()); err != nil {
-		return err
-	}
-	return r.checkNames(q, in.Profile, routing.LocationName(in.Location))
+func run[T any](ctx context.Context, r *Reader, in api.TrafficQuery, answer func(*query) (T, error)) (T, error) {
+	return history.Detach(ctx, r.queries, func() (out T, err error) {
+		if now := time.Now(); in.Until.IsZero() || in.Until.After(now) {
+			in.Until = now
+		}
+		in.Since = cmp.Or(in.Since, in.Until.Add(-time.Hour))
+		if length := in.Until.Sub(in.Since); length < time.Millisecond || length > maxPeriod {
+			return out, api.Errorf(api.Invalid, "since: %s must be in the past, and before until by at most 10 years", in.Since.UTC().Format(time.RFC3339))
+		}
+		q := &query{
+			period:   drill.Period{From: drill.StampOf(in.Since), To: drill.StampOf(in.Until)},
+			profiles: map[string]bool{"": true}, locations: map[routing.LocationName]bool{"": true},
+		}
+		r.refresh(ctx, q)
+		out, err = answer(q)
+		if err = cmp.Or(err, q.err, ctx.Err()); err != nil {
+			return out, err
+		}
+		return out, r.checkNames(q, in.Profile, routing.LocationName(in.Location))
+	})
 }
 
 func (r *Reader) refresh(ctx context.Context, q *query) {

@@ -9,7 +9,6 @@ import (
 	"meridian/admin/api"
 	"meridian/internal/catalogue"
 	"meridian/internal/drill"
-	"meridian/node/base/history"
 	"meridian/routing"
 )
 
@@ -21,15 +20,11 @@ const (
 
 // IncidentReport describes the incidents of a period in a format: json, markdown or html.
 func (r *Reader) IncidentReport(ctx context.Context, in api.TrafficQuery, format string) (api.DrillReport, error) {
-	return history.Detach(ctx, r.queries, func() (api.DrillReport, error) { return r.report(ctx, in, format) })
-}
-
-func (r *Reader) report(ctx context.Context, in api.TrafficQuery, format string) (out api.DrillReport, err error) {
-	err = r.run(ctx, in, func(q *query) error {
+	return run(ctx, r, in, func(q *query) (out api.DrillReport, err error) {
 		wide := q.period.WithContext()
 		events, err := r.opts.Events(ctx, api.EventQuery{Since: wide.From.Time(), Until: wide.To.Time(), Profile: in.Profile, Limit: maxEvents})
 		if err != nil {
-			return err
+			return out, err
 		}
 		if events.More && len(events.Events) > 0 {
 			q.note("Faults before %s are missing, because the period has too many events. Choose a shorter period or a profile.", drill.StampOf(events.Events[0].At))
@@ -46,9 +41,8 @@ func (r *Reader) report(ctx context.Context, in api.TrafficQuery, format string)
 			report.Notes = append(report.Notes, "Events: "+note+".")
 		}
 		out.ContentType, out.Body, err = report.Render(format)
-		return err
+		return out, err
 	})
-	return out, err
 }
 
 func (q *query) recording(ctx context.Context, p drill.Period, profile string) *drill.Recording {

@@ -11,17 +11,12 @@ import (
 
 	"meridian/admin/api"
 	"meridian/internal/drill"
-	"meridian/node/base/history"
 )
 
 // PastTraffic returns the traffic of a period by location, and its totals by profile.
 func (r *Reader) PastTraffic(ctx context.Context, in api.TrafficQuery) (api.Traffic, error) {
-	return history.Detach(ctx, r.queries, func() (api.Traffic, error) { return r.traffic(ctx, in) })
-}
-
-func (r *Reader) traffic(ctx context.Context, in api.TrafficQuery) (out api.Traffic, err error) {
 	const steps, minStep = 362, 2000
-	err = r.run(ctx, in, func(q *query) error {
+	return run(ctx, r, in, func(q *query) (api.Traffic, error) {
 		s := selection{Period: q.period, tallied: q.period, profile: in.Profile, step: minStep}
 		nodes := q.read(ctx, &s, steps)
 		// A step that has not been recorded completely would look like a drop in traffic. A long
@@ -30,7 +25,7 @@ func (r *Reader) traffic(ctx context.Context, in api.TrafficQuery) (out api.Traf
 		for s.To > recorded && s.steps() > 1 && s.step.Since(0) <= time.Minute {
 			s.To -= s.step
 		}
-		out = api.Traffic{
+		out := api.Traffic{
 			History: true, Start: s.From.Time(), StepSeconds: s.step.Since(0).Seconds(),
 			Locations: byLocation(s.steps(), nodes), Profiles: byProfile(nodes),
 		}
@@ -48,9 +43,8 @@ func (r *Reader) traffic(ctx context.Context, in api.TrafficQuery) (out api.Traf
 			out.ResolutionSeconds = max(out.ResolutionSeconds, out.StepSeconds, interval.Seconds())
 			out.Notes = append(out.Notes, n.GapNotes(n.node, q.period.Clip(drill.Period{From: n.Recorded[0].From, To: s.To}))...)
 		}
-		return nil
+		return out, nil
 	})
-	return out, err
 }
 
 // missing returns the steps for which none of the nodes has counts.

@@ -144,9 +144,12 @@ const (
 
 // alertsOf returns the PagerDuty events for a message. It triggers an alert for each
 // incident with new problems, critical ones first, and resolves the incidents that have no
-// open problem left.
+// open problem left that the receiver subscribes to.
 func alertsOf(service string, to *configs.Notification, m *Message, part []Notice, open map[string]Notice) (out []any) {
-	fresh, unresolved := map[string][]Notice{}, openIncidents(to, open)
+	fresh, unresolved := map[string][]Notice{}, map[string]bool{}
+	for _, n := range open {
+		unresolved[n.Incident] = unresolved[n.Incident] || subscribes(to, &n)
+	}
 	var begins, ended []string
 	for _, n := range criticalFirst(part) {
 		switch {
@@ -181,16 +184,6 @@ func payloadOf(service string, m *Message, fresh []Notice) *alertPayload {
 		Summary: shorten.To(service+": "+strings.Join(d.Lines, "; "), maxSummary), Source: service, Severity: worst(fresh),
 		Time: m.At.UTC(), Class: fresh[0].Kind, Part: fresh[0].Subject, Details: d,
 	}
-}
-
-// openIncidents returns the incidents with an unresolved problem that the receiver
-// subscribes to.
-func openIncidents(to *configs.Notification, open map[string]Notice) map[string]bool {
-	out := map[string]bool{}
-	for _, n := range open {
-		out[n.Incident] = out[n.Incident] || subscribes(to, &n)
-	}
-	return out
 }
 
 // event is the body for webhook receivers. The outer fields follow CloudEvents 1.0.

@@ -44,7 +44,13 @@ func (n *Notifier) serveProblems(context.Context, cluster.NodeID, rpc.None) (fet
 func (n *Notifier) clusterProblems(ctx context.Context, l *snapshot.Live, now time.Time) (out []problem) {
 	nodes, reports, found := n.opts.Members.Registered(), n.opts.Members.Reports(), n.opts.Findings()
 	n.fetchProblems(ctx, nodes, reports, now)
-	places, common := map[string]string{}, newCommonProblems(found.Common)
+	places, common := map[string]string{}, slices.Clone(found.Common)
+	knownCritical := map[string]bool{} // by code and subject, as they appear in reports
+	for _, p := range common {
+		if p.Severity == critical {
+			knownCritical[p.Code+" "+shorten.To(p.Subject, nodereport.MaxProblemSubject)] = true
+		}
+	}
 	for _, r := range nodes {
 		places["node/"+r.Name] = string(r.Place)
 		report, all := reports[r.ID], n.fetched[r.ID].Lists
@@ -52,7 +58,13 @@ func (n *Notifier) clusterProblems(ctx context.Context, l *snapshot.Live, now ti
 		if r.ID == n.table.Any.ID() {
 			own = slices.Concat(found.Complete.Own, found.Own)
 		} else if r.State == intent.Active && report.InContact(now) {
-			common.add(r.Name, slices.Concat(all.Critical, report.Critical))
+			for _, p := range slices.Concat(all.Critical, report.Critical) {
+				if key := p.Code + " " + p.Subject; !knownCritical[key] {
+					knownCritical[key] = true
+					text := "on " + r.Name + ": " + p.Text
+					common = append(common, api.Problem{Severity: p.Severity, Code: p.Code, Subject: p.Subject, Text: text})
+				}
+			}
 		}
 		for _, p := range own { // announceable skips the duplicates
 			out = append(out, problem{Problem: api.Problem{
@@ -60,7 +72,7 @@ func (n *Notifier) clusterProblems(ctx context.Context, l *snapshot.Live, now ti
 			}, location: string(r.Place), ownSubject: p.Subject})
 		}
 	}
-	for _, p := range common.all {
+	for _, p := range common {
 		out = append(out, problem{Problem: p, location: locate(l, places, p.Subject)})
 	}
 	return out
@@ -97,30 +109,4 @@ func (n *Notifier) fetchProblems(
 		next[r.ID] = responses[i]
 	}
 	n.fetched = next
-}
-
-// commonProblems collects the problems that any node can have.
-type commonProblems struct {
-	all      []api.Problem
-	critical map[string]bool // by code and subject, as they appear in reports
-}
-
-func newCommonProblems(own []api.Problem) *commonProblems {
-	c := &commonProblems{all: slices.Clone(own), critical: map[string]bool{}}
-	for _, p := range own {
-		if p.Severity == critical {
-			c.critical[p.Code+" "+shorten.To(p.Subject, nodereport.MaxProblemSubject)] = true
-		}
-	}
-	return c
-}
-
-// add adds the critical problems of another node that are not known yet.
-func (c *commonProblems) add(node string, reported []nodereport.OwnProblem) {
-	for _, p := range reported {
-		if key := p.Code + " " + p.Subject; !c.critical[key] {
-			c.critical[key] = true
-			c.all = append(c.all, api.Problem{Severity: p.Severity, Code: p.Code, Subject: p.Subject, Text: "on " + node + ": " + p.Text})
-		}
-	}
 }

@@ -132,16 +132,12 @@ func summarize(all []*Notice) string {
 
 // worst returns the highest severity among notices.
 func worst(notices []Notice) string {
-	out := info
-	for i := range notices {
-		switch s := notices[i].Severity; s {
-		case critical:
-			return s
-		case warning:
-			out = s
+	for _, severity := range []string{critical, warning} {
+		if slices.ContainsFunc(notices, func(n Notice) bool { return n.Severity == severity }) {
+			return severity
 		}
 	}
-	return out
+	return info
 }
 
 // severityIcon returns an emoji for the severity of a message.

@@ -10,6 +10,8 @@ import (
 
 	"meridian/internal/catalogue"
 	"meridian/node/base/history"
+	"meridian/node/report/causes"
+	"meridian/routing"
 )
 
 // A node that is cut off sees the others fail. To tell its view from the facts, each node records the
@@ -68,10 +70,14 @@ func (s *silence) standing(until time.Time) standing {
 
 // FollowContact must be called every second, from one goroutine.
 func (t *Timeline) FollowContact(now time.Time) {
-	silent, locations := silentLocations(t.opts.Members())
+	var nodes []causes.Node
+	for _, m := range t.opts.Members() {
+		nodes = append(nodes, causes.Node{Location: routing.LocationName(m.Location), Silent: m.Silent})
+	}
+	silent, locations := causes.SilentLocations(nodes)
 	for location, s := range t.silences {
 		if silent[location].IsZero() {
-			t.recordSilence(now, location, s)
+			t.recordSilence(now, string(location), s)
 			delete(t.silences, location)
 		}
 	}
@@ -109,23 +115,6 @@ func (s *silence) observe(n Network, hasMajority bool) {
 	}
 }
 
-// silentLocations returns the last report of each location whose nodes are all silent, and the number
-// of all locations.
-func silentLocations(members []Member) (silent map[string]time.Time, locations int) {
-	silent, speaks := map[string]time.Time{}, map[string]bool{}
-	for _, m := range members {
-		if speaks[m.Location] = speaks[m.Location] || m.Silent.IsZero(); m.Silent.After(silent[m.Location]) {
-			silent[m.Location] = m.Silent
-		}
-	}
-	for location, heard := range speaks {
-		if heard {
-			delete(silent, location)
-		}
-	}
-	return silent, len(speaks)
-}
-
 func (t *Timeline) recordSilence(now time.Time, location string, s *silence) {
 	r := &record{
 		scope: scope{Subject: "location/" + location, Locations: []string{location}},
@@ -147,14 +136,14 @@ func (r *record) covers(event *record) bool {
 // was no better connected than those which had lost contact with it. In the node's own location, that
 // applies only to health statuses, and only if the others were better connected, because their vote decides.
 // A failure that the node's prober has doubted is its own view even without a loss of contact.
-func (s *search) isOwnView(r *record, homeOf func(node string) string) bool {
+func (s *search) isOwnView(r *record, home string) bool {
 	if r.Key != "" || r.By != "" || catalogue.EventOf(r.Kind).Series == "" {
 		return false
 	}
 	if r.Doubted {
 		return true
 	}
-	own := s.ownSilence(r, homeOf(r.node))
+	own := s.ownSilence(r, home)
 	if own.Standing == 0 {
 		return false
 	}
@@ -199,7 +188,7 @@ func (s *search) markOwnViews(all []*occurrence, members []Member) {
 		recovers := catalogue.EventOf(o.first().Kind).Type == catalogue.Recovery
 		for _, r := range o.records {
 			b := belief{r.series(), r.node}
-			r.ownView = s.isOwnView(r, func(node string) string { return homes[node] }) || recovers && believed[b]
+			r.ownView = s.isOwnView(r, homes[r.node]) || recovers && believed[b]
 			believed[b], o.ownView = r.ownView && !recovers, o.ownView && r.ownView
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"meridian/node/base/history"
 	"meridian/node/report/causes"
 	"meridian/node/state/snapshot"
+	"meridian/routing"
 )
 
 const (
@@ -48,7 +49,7 @@ type Timeline struct {
 	readers chan struct{} // a semaphore
 	index   atomic.Pointer[planIndex]
 
-	silences map[string]*silence // by location; owned by FollowContact
+	silences map[routing.LocationName]*silence // by location; owned by FollowContact
 
 	mu       sync.Mutex
 	standing standing                         // 0 while this node is in contact with most locations
@@ -87,7 +88,7 @@ type record struct {
 
 // New returns a Timeline. It calls no function in o before the Store is started.
 func New(o Options) *Timeline {
-	return &Timeline{opts: o, readers: make(chan struct{}, maxReaders), silences: map[string]*silence{}}
+	return &Timeline{opts: o, readers: make(chan struct{}, maxReaders), silences: map[routing.LocationName]*silence{}}
 }
 
 // Add records an event without blocking. It needs an ID or a Key. If e.At is zero, it happened now.

@@ -32,7 +32,7 @@ func TestCertificateProblems(t *testing.T) {
 	} {
 		var got []string
 		var found []api.Problem
-		certificateProblems([]servercert.State{tt.of}, now, problems.Collect(&found))
+		certificateProblems(tt.of, now, problems.Collect(&found))
 		for _, p := range found {
 			got = append(got, p.Severity+" "+p.Code+" "+p.Subject+" "+p.Text)
 		}

@@ -155,7 +155,7 @@ func (vw *Views) changes(ctx context.Context, l *snapshot.Live) []api.Event {
 
 // certificateChanges lists the replaced certificate files. Each text names all nodes that replaced the file.
 func (vw *Views) certificateChanges(l *snapshot.Live) (out []api.Event) {
-	reports, nodes := vw.o.Registry.Reports(), map[string][]string{}
+	reports, nodes := vw.o.Peers.Reports(), map[string][]string{}
 	for id, r := range reports {
 		if c := r.Replaced; c != nil {
 			e := api.Event{Subject: "file/" + c.File, At: c.At}
@@ -164,7 +164,7 @@ func (vw *Views) certificateChanges(l *snapshot.Live) (out []api.Event) {
 					e.Profiles = append(e.Profiles, string(l.Service.Plan.Profiles[profile].Name))
 				}
 			}
-			out, nodes[e.Subject] = append(out, e), append(nodes[e.Subject], vw.o.Registry.NameOf(id))
+			out, nodes[e.Subject] = append(out, e), append(nodes[e.Subject], vw.o.Peers.NameOf(id))
 		}
 	}
 	for i, e := range out {

@@ -14,7 +14,10 @@ func (vw *Views) Cluster(ctx context.Context) (api.Cluster, error) {
 	if !out.Enabled {
 		return out, nil
 	}
-	out.Label, out.Trust, out.Isolated = vw.o.Cluster.Label, trustOf(vw.o.Cluster.Pinned), vw.o.Peers.Cluster() == nil || vw.o.Snapshots.Isolated()
+	out.Label, out.Trust, out.Isolated = vw.o.Cluster.Label, "any", vw.o.Peers.Cluster() == nil || vw.o.Snapshots.Isolated()
+	if vw.o.Cluster.Pinned {
+		out.Trust = "pinned"
+	}
 	if vw.o.Peers.Cluster() == nil {
 		return out, nil
 	}
@@ -24,19 +27,12 @@ func (vw *Views) Cluster(ctx context.Context) (api.Cluster, error) {
 			continue
 		}
 		out.Members = append(out.Members, api.Member{
-			ID: string(m.ID), Name: vw.o.Registry.NameOf(m.ID), Address: m.Address, State: string(m.State), Since: m.Since.UTC(), UDP: m.UDP, RTTMs: api.Millis(m.RTT),
+			ID: string(m.ID), Name: vw.o.Peers.NameOf(m.ID), Address: m.Address, State: string(m.State), Since: m.Since.UTC(), UDP: m.UDP, RTTMs: api.Millis(m.RTT),
 		})
 	}
 	slices.SortFunc(out.Members, func(a, b api.Member) int { return cmp.Compare(a.Name, b.Name) })
 	out.Keys = vw.o.Keys.KeyUse(ctx)
 	return out, nil
-}
-
-func trustOf(pinned bool) string {
-	if pinned {
-		return "pinned"
-	}
-	return "any"
 }
 
 // ChangeKeys changes the gossip keys of all nodes.

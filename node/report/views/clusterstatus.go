@@ -12,6 +12,7 @@ import (
 	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/internal/catalogue"
+	"meridian/internal/network/fdlimit"
 	"meridian/internal/text/duration"
 	"meridian/node/base/members"
 	"meridian/node/base/problems"
@@ -29,9 +30,8 @@ func (vw *Views) clusterProblems(l *snapshot.Live) []api.Problem {
 	add := problems.Collect(&out)
 	vw.shutdownProgress(add)
 	if vw.o.Gateway != nil {
-		files := vw.o.Gateway.Certificates().States()
-		for i, c := range files {
-			certificateProblems(files[i:i+1], vw.o.TimeFor(time.Now(), c.NotBefore, c.NotAfter), add)
+		for _, c := range vw.o.Gateway.Certificates().States() {
+			certificateProblems(c, vw.o.TimeFor(time.Now(), c.NotBefore, c.NotAfter), add)
 		}
 	}
 	if l != nil {
@@ -47,7 +47,7 @@ func (vw *Views) clusterProblems(l *snapshot.Live) []api.Problem {
 	}
 	if vw.o.Peers.Cluster() != nil {
 		vw.memberProblems(add)
-		if _, known := vw.o.Registry.Directory().Node(intent.NodeID(vw.o.Peers.ID())); !known {
+		if _, known := vw.o.Peers.Directory().Node(intent.NodeID(vw.o.Peers.ID())); !known {
 			add(catalogue.Forgotten, "node/"+vw.o.Self.Name,
 				"the other nodes ignore this node because it was forgotten or another node has the same name. If it replaces a lost node, it is admitted as soon as that node is found to be unreachable. Otherwise, restart it with an empty data directory or a different name")
 		}
@@ -78,27 +78,26 @@ func (vw *Views) clusterProblems(l *snapshot.Live) []api.Problem {
 func (vw *Views) memberProblems(add problems.Add) {
 	gossip := vw.o.Peers.Gossip()
 	own := gossip[vw.o.Peers.ID()].LoadBalancer
-	loadBalancerProblems(vw.o.Registry.Others(), vw.o.Peers.Cluster().LoadBalancerError, add)
+	loadBalancerProblems(vw.o.Peers.Others(), vw.o.Peers.Cluster().LoadBalancerError, add)
 	var away []string
-	for _, r := range vw.o.Registry.Others() {
+	for _, r := range vw.o.Peers.Others() {
 		m := gossip[r.ID]
 		alive := m.State.Live()
 		if !alive {
 			away = append(away, r.Name)
 		}
-		switch {
-		case !alive && r.State != intent.Active && vw.gatewayResponds(r, m.Since):
+		if !alive && r.State != intent.Active && vw.gatewayResponds(r, m.Since) {
 			add(catalogue.NodeApart, "node/"+r.Name, "node %s has left the cluster, but its gateway still responds. It was restarted and has not rejoined, so it gets no clients. Run \"meridian status\" on that node to see why", r.Name)
-		default:
+		} else {
 			peerProblem(r, m, own, add)
 		}
 	}
-	if from := vw.o.Peers.Cluster().ForeignNode(); from != "" && (len(away) > 0 || len(vw.o.Registry.Others()) == 0) {
+	if from := vw.o.Peers.Cluster().ForeignNode(); from != "" && (len(away) > 0 || len(vw.o.Peers.Others()) == 0) {
 		add(catalogue.GossipKeyDiffers, "cluster", "a node at %s uses a gossip key that this node does not have, and %s cannot be reached. "+
 			"Put the same keys in cluster.keyFile on all nodes, and restart the nodes whose file was wrong",
 			from, cmp.Or(problems.Abbreviate(away), "other nodes"))
 	}
-	for _, d := range vw.o.Registry.Directory().Refused() {
+	for _, d := range vw.o.Peers.Directory().Refused() {
 		add(catalogue.NodeDuplicate, "node/"+string(d.Node.ID), "node %s at %s was not admitted to the cluster: %s", d.Node.ID, d.Node.Gossip, d.Why)
 	}
 	if w := vw.o.Primary(); w != "" && gossip[w].State != cluster.Alive {
@@ -108,12 +107,12 @@ func (vw *Views) memberProblems(add problems.Add) {
 
 // primaryProblem reports the primary w as unreachable.
 func (vw *Views) primaryProblem(w cluster.NodeID, add problems.Add) {
-	dir := vw.o.Registry.Directory()
+	dir := vw.o.Peers.Directory()
 	if old, replaced := dir.ReplacedNode(intent.NodeID(w)); replaced {
 		add(catalogue.WriterUnreachable, "plan", "the primary, node %s, has been replaced by a node with a new identity, so the plan cannot be changed yet. "+
 			"If the new node does not take over automatically, run: meridian management promote %[1]s --reason WHY", old.Name)
 	} else {
-		add(catalogue.WriterUnreachable, "plan", "the primary, node %s, cannot be reached. Traffic and overrides are not affected, but the plan cannot be changed until it returns. If it will not return, promote another node: meridian management promote NODE --reason WHY", vw.o.Registry.NameOf(w))
+		add(catalogue.WriterUnreachable, "plan", "the primary, node %s, cannot be reached. Traffic and overrides are not affected, but the plan cannot be changed until it returns. If it will not return, promote another node: meridian management promote NODE --reason WHY", vw.o.Peers.NameOf(w))
 	}
 }
 
@@ -219,7 +218,7 @@ func geoProblems(l *snapshot.Live, add problems.Add) {
 // nodeCountProblems reports locations that have fewer nodes than their capacity, and
 // nodes or gateways that the plan has no place for.
 func (vw *Views) nodeCountProblems(l *snapshot.Live, add problems.Add) {
-	gossip, registered := vw.o.Peers.Gossip(), vw.o.Registry.Registered()
+	gossip, registered := vw.o.Peers.Gossip(), vw.o.Peers.Registered()
 	for _, r := range registered {
 		if r.ID != vw.o.Peers.ID() && isUnassigned(&r.Node, l) {
 			add(catalogue.Unassigned, "node/"+r.Name, "location %s is not in the plan, so its node %s gets no clients. "+
@@ -247,7 +246,7 @@ func (vw *Views) nodeCountProblems(l *snapshot.Live, add problems.Add) {
 func (vw *Views) countNodes(out *api.Status) {
 	gossip := vw.o.Peers.Gossip()
 	out.DNSOnly = vw.o.Gateway == nil
-	for _, r := range vw.o.Registry.Registered() {
+	for _, r := range vw.o.Peers.Registered() {
 		out.Nodes.Total++
 		out.DNSOnly = out.DNSOnly && !r.Has(intent.RoleGateway)
 		switch {
@@ -261,16 +260,16 @@ func (vw *Views) countNodes(out *api.Status) {
 	}
 	out.Cluster = vw.o.Cluster != nil
 	if w := vw.o.Primary(); w != "" {
-		out.Writer = vw.o.Registry.NameOf(w)
+		out.Writer = vw.o.Peers.NameOf(w)
 	}
 }
 
-// diskProblem reports a data directory that cannot be written.
+// diskProblem reports a lack of file descriptors, or a data directory that cannot be written.
 func (vw *Views) diskProblem(add problems.Add) {
-	if reportOpenFiles(add) { // then the disk is not to blame
-		return
-	}
-	if err := vw.o.DiskError(); err != nil {
+	if fdlimit.Exhausted() { // then the disk is not to blame
+		add(catalogue.OpenFilesExhausted, "files", "this node has reached its limit of %d open files, so it cannot accept "+
+			"connections, reach backends or save state. Raise the limit (LimitNOFILE with systemd), or allow fewer connections", fdlimit.Get())
+	} else if err := vw.o.DiskError(); err != nil {
 		add(catalogue.StateNotSaved, "state", "%v. Changes that this node receives now will be lost if it restarts. Check that the disk with %s responds, has free space and is writable", err, vw.o.DataDir)
 	}
 }

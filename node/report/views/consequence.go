@@ -13,7 +13,7 @@ import (
 // gateways are down, and otherwise an unreachable node.
 func (vw *Views) linkCauses(l *snapshot.Live, problems []api.Problem) {
 	causes, gossip := map[string][]string{}, vw.o.Peers.Gossip()
-	for _, r := range vw.o.Registry.Others() {
+	for _, r := range vw.o.Peers.Others() {
 		place, node := "location/"+string(r.Place), "node/"+r.Name
 		causes[node] = []string{place}
 		if gossip[r.ID].State != cluster.Alive {

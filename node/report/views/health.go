@@ -214,7 +214,8 @@ func (vw *Views) Release(ctx context.Context, target string) (api.Released, erro
 	if err := vw.o.Prober.Release(id); err != nil {
 		return api.Released{}, err
 	}
-	missed := vw.releaseElsewhere(ctx, target)
+	_, missed := members.CallAll(ctx, vw.o.Peers, vw.o.Peers.Others(),
+		observer.CallRelease, []byte(target), replica.NodeTimeout, nil)
 	if after := vw.localHealth(id); after != nil && after.Health == routing.Up {
 		out.Outcome, out.Text = "up", target+" is up because its latest probes succeeded"
 	} else {
@@ -222,17 +223,10 @@ func (vw *Views) Release(ctx context.Context, target string) (api.Released, erro
 	}
 	out.Text += failsBack
 	if len(missed) > 0 {
-		out.Text += "; the release failed on " + strings.Join(missed, ", ")
+		out.Text += "; the release failed on " + strings.Join(slices.Sorted(maps.Keys(missed)), ", ")
 	}
 	vw.o.Journal.Event(catalogue.TargetReleased, "target/"+target, "%s", out.Text)
 	return out, nil
-}
-
-// releaseElsewhere asks the other nodes to release a target, and returns the names of
-// those that failed to.
-func (vw *Views) releaseElsewhere(ctx context.Context, target string) []string {
-	_, failed := members.CallAll(ctx, vw.o.Peers, vw.o.Registry.Others(), observer.CallRelease, []byte(target), replica.NodeTimeout, nil)
-	return slices.Sorted(maps.Keys(failed))
 }
 
 // localHealth returns the health of a target according to this node's prober, or nil if

@@ -74,7 +74,10 @@ func (vw *Views) location(l *snapshot.Live, id routing.LocationID) api.Location 
 	vw.addNodes(l, &out, st.Gateways)
 	for _, r := range l.Service.Regions {
 		if r.Name == plan.Name {
-			out.Capacity, out.Zones, out.NetworkType = r.Capacity, r.Zones, networkType(r.Internal)
+			out.Capacity, out.Zones, out.NetworkType = r.Capacity, r.Zones, "External"
+			if r.Internal {
+				out.NetworkType = "Internal"
+			}
 		}
 	}
 	stem := l.Service.Name + "-" + string(plan.Name) + "-01"
@@ -87,17 +90,10 @@ func (vw *Views) location(l *snapshot.Live, id routing.LocationID) api.Location 
 	return out
 }
 
-func networkType(internal bool) string {
-	if internal {
-		return "Internal"
-	}
-	return "External"
-}
-
 // addNodes adds a location's nodes and gateways.
 func (vw *Views) addNodes(l *snapshot.Live, out *api.Location, gateways []routing.Gateway) {
 	states, gossip := map[string]string{}, vw.o.Peers.Gossip()
-	for _, r := range vw.o.Registry.Registered() {
+	for _, r := range vw.o.Peers.Registered() {
 		states[r.Name] = string(r.State)
 		if string(r.Place) != out.ID {
 			continue

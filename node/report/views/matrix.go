@@ -1,7 +1,6 @@
 package views
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -29,7 +28,7 @@ type observerRow struct {
 // matrixRows returns the latest probe results of all voting nodes, by location.
 func (vw *Views) matrixRows(l *snapshot.Live) map[routing.LocationName][]observerRow {
 	out := map[routing.LocationName][]observerRow{}
-	votes := vw.o.Registry.Voters()
+	votes := vw.o.Peers.Voters()
 	for _, location := range votes {
 		out[location] = nil
 	}
@@ -45,7 +44,7 @@ func (vw *Views) matrixRows(l *snapshot.Live) map[routing.LocationName][]observe
 			continue
 		}
 		row.Renewed = e.Record.Renewed
-		out[location] = append(out[location], observerRow{vw.o.Registry.NameOf(cluster.NodeID(id)), row, e.Record.SinceRenewal()})
+		out[location] = append(out[location], observerRow{vw.o.Peers.NameOf(cluster.NodeID(id)), row, e.Record.SinceRenewal()})
 	}
 	return out
 }
@@ -60,16 +59,16 @@ func (vw *Views) Matrix(context.Context) (api.Matrix, error) {
 	locations := slices.Sorted(maps.Keys(rows))
 	var out api.Matrix
 	decisions := vw.o.Snapshots.Decisions()
-	table := map[routing.LocationName]*observerTally{}
+	tallies := make([]observerTally, len(locations))
 	for _, id := range slices.Sorted(maps.Keys(l.Index.Monitor)) {
 		t := liveView{l}.matrixTarget(id, decisions[id], locations, rows)
 		for i := range t.Cells {
-			table[routing.LocationName(t.Cells[i].Observer)] = table[routing.LocationName(t.Cells[i].Observer)].count(&t, &t.Cells[i])
+			tallies[i].count(&t, &t.Cells[i])
 		}
 		out.Targets = append(out.Targets, t)
 	}
-	for _, location := range locations {
-		out.Observers = append(out.Observers, column(location, rows[location], table[location]))
+	for i, location := range locations {
+		out.Observers = append(out.Observers, column(location, rows[location], tallies[i]))
 	}
 	out.Total = len(out.Targets)
 	return out, nil
@@ -126,7 +125,7 @@ func (r *observerRow) isVote(e healthprobe.Entry, fresh time.Duration) bool {
 // nodes.
 func cell(location routing.LocationName, id healthprobe.TargetID, rows []observerRow, interval time.Duration) api.Cell {
 	out := api.Cell{Observer: string(location)}
-	balance, reported, abstains, standby := 0, false, false, false
+	balance, abstains, standby := 0, false, false
 	for i := range rows {
 		e, known := rows[i].row.Entry(id)
 		if !known {
@@ -144,12 +143,11 @@ func cell(location routing.LocationName, id healthprobe.TargetID, rows []observe
 		if !rows[i].isVote(e, healthprobe.FreshFor(interval)) {
 			continue
 		}
-		reported = true
+		out.Fresh = true
 		balance += map[routing.Health]int{routing.Up: 1, routing.Down: -1}[e.Health]
 	}
-	out.Fresh = reported
 	switch {
-	case reported:
+	case out.Fresh:
 		out.Verdict = healthprobe.Tipped(balance).String()
 	case standby:
 		out.Verdict = "standby"
@@ -165,21 +163,17 @@ func cell(location routing.LocationName, id healthprobe.TargetID, rows []observe
 // a target that other observers reach.
 type observerTally struct{ results, dissents int }
 
-func (t *observerTally) count(target *api.MatrixTarget, c *api.Cell) *observerTally {
-	if t == nil {
-		t = &observerTally{}
-	}
+func (t *observerTally) count(target *api.MatrixTarget, c *api.Cell) {
 	if c.Fresh {
 		t.results++
 	}
 	if c.Fresh && c.Verdict == routing.Down.String() && target.Conclusion == catalogue.PathBroken {
 		t.dissents++
 	}
-	return t
 }
 
 // column describes one observer of the matrix.
-func column(location routing.LocationName, rows []observerRow, t *observerTally) api.Observer {
+func column(location routing.LocationName, rows []observerRow, t observerTally) api.Observer {
 	out := api.Observer{Location: string(location), State: "silent", Conclusion: "ok"}
 	for i := range rows {
 		r := &rows[i]
@@ -191,9 +185,9 @@ func column(location routing.LocationName, rows []observerRow, t *observerTally)
 			out.State, out.Reason = "voting", ""
 		}
 	}
-	slices.SortFunc(out.Nodes, cmp.Compare[string])
+	slices.Sort(out.Nodes)
 	out.Nodes = slices.Compact(out.Nodes)
-	if t != nil && t.results > 1 && 2*t.dissents > t.results {
+	if t.results > 1 && 2*t.dissents > t.results {
 		out.Conclusion = "observer_cut_off"
 		out.Text = fmt.Sprintf("it cannot reach %d of %d targets, although other observers can", t.dissents, t.results)
 	}

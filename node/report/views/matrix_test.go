@@ -171,7 +171,7 @@ func TestConclusions(t *testing.T) {
 		"us": say("us-1", words{"shop/a": routing.Down, "shop/b": routing.Up, "shop/c": routing.Up}),
 	}
 	locations := []routing.LocationName{"eu", "jp", "us"}
-	table := map[routing.LocationName]*observerTally{}
+	table := make([]observerTally, len(locations))
 	want := map[healthprobe.TargetID]string{"shop/a": "target_down", "shop/b": "path_broken", "shop/c": "path_broken"}
 	for id, conclusion := range want {
 		m := liveView{l}.matrixTarget(id, decide(l, rows)[id], locations, rows)
@@ -179,16 +179,15 @@ func TestConclusions(t *testing.T) {
 			t.Errorf("%s: got %+v, want %s", id, m, conclusion)
 		}
 		for i := range m.Cells {
-			at := locations[i]
-			table[at] = table[at].count(&m, &m.Cells[i])
+			table[i].count(&m, &m.Cells[i])
 		}
 	}
-	for _, at := range locations {
+	for i, at := range locations {
 		want := "ok"
 		if at == "jp" {
 			want = "observer_cut_off"
 		}
-		if o := column(at, rows[at], table[at]); o.Conclusion != want || o.State != "voting" {
+		if o := column(at, rows[at], table[i]); o.Conclusion != want || o.State != "voting" {
 			t.Errorf("%s: got %+v, want %s", at, o, want)
 		}
 	}

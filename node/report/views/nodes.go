@@ -17,9 +17,9 @@ import (
 
 // Nodes lists the registered nodes, sorted by name.
 func (vw *Views) Nodes(context.Context) ([]api.Node, error) {
-	dir, l := vw.o.Registry.Directory(), vw.o.Snapshots.Load()
+	dir, l := vw.o.Peers.Directory(), vw.o.Snapshots.Load()
 	gossip := vw.o.Peers.Gossip()
-	reports := vw.o.Registry.Reports()
+	reports := vw.o.Peers.Reports()
 	writer := vw.o.Primary()
 	var out []api.Node
 	for _, r := range dir.Nodes() {
@@ -40,8 +40,11 @@ func (vw *Views) showNode(r *intent.Node, l *snapshot.Live, gossip map[cluster.N
 	id := cluster.NodeID(r.ID)
 	x := api.Node{
 		ID: string(id), Name: r.Name, Location: r.Location, Display: r.Display, Zone: r.Zone, Roles: r.Roles, State: string(r.State),
-		Member: "unknown", Here: id == vw.o.Peers.ID(), Gossip: r.Gossip, Peer: r.Streams, LoadBalancer: r.LoadBalancer, Gateways: advertisedBy(r),
+		Member: "unknown", Here: id == vw.o.Peers.ID(), Gossip: r.Gossip, Peer: r.Streams, LoadBalancer: r.LoadBalancer, Gateways: r.Gateways,
 		Version: r.Version, Registered: r.Registered.Wall().UTC(),
+	}
+	if r.GatewayHost != "" {
+		x.Gateways = []string{r.GatewayHost}
 	}
 	if m, known := gossip[id]; known {
 		x.Member = string(m.State)
@@ -70,14 +73,14 @@ func isUnassigned(n *intent.Node, l *snapshot.Live) bool {
 // ForgetNode permanently removes a node from the registry.
 // A new node can use its name immediately.
 func (vw *Views) ForgetNode(ctx context.Context, node string, t api.ChangeOptions) (api.Change, error) {
-	r, err := vw.o.Registry.Find(node)
+	r, err := vw.o.Peers.Find(node)
 	if err != nil {
 		return api.Change{}, err
 	}
 	// The nodes that it has replaced would reappear without it. If it is running, only they are meant.
 	var targets []intent.Node
 	if r.Name == node {
-		targets = vw.o.Registry.Directory().Replaced(node)
+		targets = vw.o.Peers.Directory().Replaced(node)
 	}
 	self := cluster.NodeID(r.ID) == vw.o.Peers.ID()
 	alive := vw.o.Peers.Gossip()[cluster.NodeID(r.ID)].State == cluster.Alive && !slices.Contains(t.Bypass, catalogue.CheckAlive)
@@ -100,12 +103,4 @@ func (vw *Views) ForgetNode(ctx context.Context, node string, t api.ChangeOption
 // Promote makes a node the primary.
 func (vw *Views) Promote(ctx context.Context, node string, t api.ChangeOptions) (api.Change, error) {
 	return vw.o.Promote(ctx, node, t)
-}
-
-// advertisedBy returns the IP addresses or the host name of a node's gateway.
-func advertisedBy(n *intent.Node) []string {
-	if n.GatewayHost != "" {
-		return []string{n.GatewayHost}
-	}
-	return n.Gateways
 }

@@ -69,19 +69,17 @@ func (l liveView) profile(id routing.ProfileID) api.Profile {
 		Generated:     l.Service.Derived[p.Name],
 		Failing:       l.isFailing(id), FailingIn: l.failingIn(id),
 	}
-	up := 0
 	var faults []string
 	for i := range p.Endpoints {
 		e := l.endpoint(id, i)
-		if e.Tier == routing.TierAvailable.String() {
-			up++
-		} else {
+		if e.Tier != routing.TierAvailable.String() {
 			faults = append(faults, e.Name+": "+e.Why)
 		}
 		out.Endpoints = append(out.Endpoints, e)
 	}
 	out.Monitor = l.monitorOf(id)
-	out.Why = strings.Join(append([]string{fmt.Sprintf("%d of %d endpoints are available", up, len(p.Endpoints))}, faults...), "; ")
+	available := fmt.Sprintf("%d of %d endpoints are available", len(p.Endpoints)-len(faults), len(p.Endpoints))
+	out.Why = strings.Join(append([]string{available}, faults...), "; ")
 	l.showActiveLocation(id, &out)
 	return out
 }
@@ -157,28 +155,19 @@ func (l liveView) whyEndpoint(e *api.Endpoint, id routing.EndpointID, plan *rout
 	case routing.Unmonitored:
 		return "always served, without health checks"
 	}
-	return l.whyHealth(e, plan)
-}
-
-// whyHealth explains what determines an endpoint's health.
-func (l liveView) whyHealth(e *api.Endpoint, plan *routing.Endpoint) string {
 	switch {
 	case plan.Target.Kind == routing.TargetProfile:
 		return "follows the nested profile " + string(plan.Target.Profile)
 	case len(e.HealthTargets) == 0:
 		return "not probed"
 	}
-	return fmt.Sprintf("%d of %d targets are up%s", l.countUp(e.HealthTargets), len(e.HealthTargets), l.minHealthyNote(e.Location))
-}
-
-func (l liveView) countUp(targets []string) int {
 	up := 0
-	for _, t := range targets {
+	for _, t := range e.HealthTargets {
 		if l.Health(healthprobe.TargetID(t)) == routing.Up {
 			up++
 		}
 	}
-	return up
+	return fmt.Sprintf("%d of %d targets are up%s", up, len(e.HealthTargets), l.minHealthyNote(e.Location))
 }
 
 // monitorOf returns the monitor settings of the first endpoint that is probed.

@@ -59,6 +59,7 @@ func (vw *Views) Status(ctx context.Context) (api.Status, error) {
 		Provision: vw.o.Cluster != nil && l.Provisional(),
 	}
 	if vw.o.DNS != nil {
+		out.Queries = vw.o.DNS.Queries()
 		for _, a := range vw.o.DNS.Addrs() {
 			out.Listeners = append(out.Listeners, "dns udp "+a.String(), "dns tcp "+a.String())
 		}
@@ -68,9 +69,6 @@ func (vw *Views) Status(ctx context.Context) (api.Status, error) {
 	}
 	if vw.adminAddr != nil && vw.adminAddr() != nil {
 		out.Listeners = append(out.Listeners, "admin tcp "+vw.adminAddr().String())
-	}
-	if vw.o.DNS != nil {
-		out.Queries = vw.o.DNS.Queries()
 	}
 	liveView{l}.count(&out)
 	out.Services = vw.withSteering(l, liveView{l}.services())
@@ -119,8 +117,8 @@ func (vw *Views) PollProblems(ctx context.Context) {
 // currentReports returns the reports of the other active nodes that are in contact, by name.
 // The problems of a silent node therefore disappear from the status.
 func (vw *Views) currentReports() map[string]nodereport.Report {
-	out, reports := map[string]nodereport.Report{}, vw.o.Registry.Reports()
-	for _, n := range vw.o.Registry.Others() {
+	out, reports := map[string]nodereport.Report{}, vw.o.Peers.Reports()
+	for _, n := range vw.o.Peers.Others() {
 		if r := reports[n.ID]; n.State == intent.Active && r.InContact(time.Now()) {
 			out[n.Name] = r.Report
 		}
@@ -274,10 +272,11 @@ func (l liveView) count(out *api.Status) {
 		tally(&out.Locations, a.Rank, a.Disabled(), len(l.failingAt(l.Service.Places[i].Name)) > 0)
 	}
 	for id := range l.Index.Monitor {
-		if h := l.Health(id); !h.Judged() {
-			out.Targets.Total++ // neither up nor down
-		} else {
-			tally(&out.Targets, tierOf(h), false, false)
+		out.Targets.Total++
+		if h := l.Health(id); h == routing.Down {
+			out.Targets.Bad++
+		} else if h.Judged() {
+			out.Targets.Good++
 		}
 	}
 }
@@ -299,13 +298,6 @@ func (l liveView) countProfiles(skip func(routing.ProfileID) bool) (profiles, en
 		tally(&endpoints, l.Snapshot.EndpointTier(id), off, l.failsIn(profile, home))
 	}
 	return profiles, endpoints
-}
-
-func tierOf(h routing.Health) routing.Tier {
-	if h == routing.Down {
-		return routing.TierDegraded
-	}
-	return routing.TierAvailable
 }
 
 func tally(c *api.Count, t routing.Tier, off, failing bool) {

@@ -40,7 +40,6 @@ type Options struct {
 	Cluster *nodefile.Cluster // nil on a standalone node
 
 	Snapshots  *publisher.Publisher
-	Registry   members.View
 	Peers      *members.Members
 	Leaving    func() bool // reports whether this node is shutting down
 	Keys       *members.GossipKeys
