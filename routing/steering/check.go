@@ -22,12 +22,15 @@ func valid(values ...float64) bool {
 // corrupt the averages permanently, and a NaN cannot be encoded for other nodes.
 func (s Service) checked() Service {
 	s.FollowTime = max(s.FollowTime, s.TTL)
-	s.Usage = keep(s.Usage, func(u *Usage) bool {
-		return u != nil && valid(u.Arrived, u.Relayed, u.Excess) &&
-			validSample(&u.Served) && validSample(&u.Moved) && validSample(&u.Received) && validSample(&u.Overflowed)
+	s.Usage, s.Reports = maps.Clone(s.Usage), maps.Clone(s.Reports)
+	maps.DeleteFunc(s.Usage, func(_ routing.LocationName, u *Usage) bool {
+		return u == nil || !valid(u.Arrived, u.Relayed, u.Excess) ||
+			!validSample(&u.Served) || !validSample(&u.Moved) || !validSample(&u.Received) || !validSample(&u.Overflowed)
 	})
-	optional := func(v *float64) bool { return v == nil || valid(*v) }
-	s.Reports = keep(s.Reports, func(r Report) bool { return optional(r.Load) && optional(r.Errors) && optional(r.Rate) })
+	invalid := func(v *float64) bool { return v != nil && !valid(*v) }
+	maps.DeleteFunc(s.Reports, func(_ routing.LocationName, r Report) bool {
+		return invalid(r.Load) || invalid(r.Errors) || invalid(r.Rate)
+	})
 	return s
 }
 
@@ -38,16 +41,4 @@ func validSample(s *outlier.Sample) bool {
 		}
 	}
 	return valid(s.Requests, s.Errors, s.Abandoned, s.Overdue, s.Timed, s.Seconds, max(s.LogSeconds, -s.LogSeconds))
-}
-
-// keep returns the entries for which ok is true. It does not modify its argument.
-func keep[V any](all map[routing.LocationName]V, ok func(V) bool) map[routing.LocationName]V {
-	out := all
-	for at, v := range all {
-		if !ok(v) {
-			out = maps.Clone(out)
-			delete(out, at)
-		}
-	}
-	return out
 }

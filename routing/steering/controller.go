@@ -185,10 +185,7 @@ func (s *service) measure(now time.Time, elapsed time.Duration) {
 	fast, slow := gain(elapsed, rateSpan), gain(elapsed, resultSpan)/gain(s.measured, resultSpan)
 	var idle Usage
 	for at, st := range s.sites {
-		u := s.Usage[at]
-		if u == nil {
-			u = &idle
-		}
+		u := cmp.Or(s.Usage[at], &idle)
 		if st.Diverts = u.Diverts; u.Sessions {
 			st.lastSession = now
 		}

@@ -13,14 +13,6 @@ type cutoffs = map[routing.LocationName]uint16
 // shares holds the share of clients that DNS moves away from each location.
 type shares = map[routing.LocationName]routing.Steered
 
-// rankOf returns the rank of a client at a location.
-func rankOf(slot uint16, usual bool) uint16 {
-	if usual {
-		return routing.Slots + slot
-	}
-	return slot
-}
-
 // shareOf returns the share of clients that a cutoff moves.
 func shareOf(cutoff uint16) routing.Steered {
 	displaced := min(cutoff, routing.Slots)

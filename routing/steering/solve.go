@@ -213,7 +213,13 @@ type solverClient struct {
 	usual   int // the index of Client.Usual, or -1
 }
 
-func (c *solverClient) rank(at int) uint16 { return rankOf(c.slot, at == c.usual) }
+// rank returns the rank of the client at a location. See maxCutoff.
+func (c *solverClient) rank(at int) uint16 {
+	if at == c.usual {
+		return routing.Slots + c.slot
+	}
+	return c.slot
+}
 
 func newSolver(clients []Client, capacity rates, level float64) *solver {
 	names := slices.Sorted(maps.Keys(capacity))

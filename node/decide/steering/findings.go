@@ -37,14 +37,12 @@ func (f *finding) subject() string {
 	return fmt.Sprintf("profileLocation/%s/%s", f.Profile, f.Location)
 }
 
-func (f *finding) name() string {
+func (f *finding) sentence() string {
 	if f.Profile == "" {
-		return string(f.Location)
+		return fmt.Sprintf("%s: %s", f.Location, f.text)
 	}
-	return fmt.Sprintf("%s in %s", f.Profile, f.Location)
+	return fmt.Sprintf("%s in %s: %s", f.Profile, f.Location, f.text)
 }
-
-func (f *finding) sentence() string { return f.name() + ": " + f.text }
 
 func percent(share float64) string { return fmt.Sprintf("%.0f%%", 100*share) }
 

@@ -45,9 +45,7 @@ func (s *Service) Steering(ctx context.Context, profile string) (out api.Steerin
 	case s.opts.Cluster.ID():
 		return s.describe(ctx, id, profile)
 	}
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
-	defer cancel()
-	if out, err = callDescribe.Call(ctx, s.opts.Cluster.Call, id, profile); err != nil {
+	if out, err = callDescribe.Call(ctx, rpc.WithTimeout(s.opts.Cluster.Call, callTimeout), id, profile); err != nil {
 		err = api.Errorf(api.Unavailable, "calling node %s, which makes the steering decisions: %v", s.opts.Cluster.NameOf(id), err)
 	}
 	return out, err
