@@ -137,7 +137,7 @@ func (s *Scaler) requestByRules(f *evaluation, is *situation) error {
 	if err != nil {
 		return err
 	}
-	change, err := s.opts.Override(s.opts.Group.Context(), []intent.Command{c}, api.ChangeOptions{By: byRules, Reason: why, Wait: api.WaitNone, Timeout: replica.NodeTimeout})
+	change, err := s.submit(s.opts.Group.Context(), c)
 	if err != nil {
 		return fmt.Errorf("requesting %s: %w", api.Counted(f.Units, "unit"), err)
 	}
@@ -151,6 +151,12 @@ func (s *Scaler) requestByRules(f *evaluation, is *situation) error {
 		s.opts.Logger.Error("audit entry not written", "error", err)
 	}
 	return nil
+}
+
+// submit writes an override without waiting for the other nodes.
+func (s *Scaler) submit(ctx context.Context, c intent.Command) (api.Change, error) {
+	o := api.ChangeOptions{By: c.By, Reason: c.Reason, Wait: api.WaitNone, Timeout: replica.NodeTimeout}
+	return s.opts.Override(ctx, []intent.Command{c}, o)
 }
 
 // markApplied records and saves that a request has been executed.

@@ -7,11 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"meridian/admin/api"
 	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/node/base/members"
-	"meridian/node/base/replica"
 	"meridian/node/state/snapshot"
 	"meridian/routing"
 )
@@ -126,9 +124,9 @@ func (s *Scaler) remove(target intent.Target, r *roster, nodes []members.Registr
 		return err
 	}
 	why := sanitizeReason("scaled away: " + strings.Join(names, ", "))
-	_, err = s.opts.Override(s.opts.Group.Context(), []intent.Command{{
+	_, err = s.submit(s.opts.Group.Context(), intent.Command{
 		Object: target.Object, Property: target.Property, Text: strconv.Itoa(len(removals)), By: byRules, Reason: why, Detail: detail,
-	}}, api.ChangeOptions{By: byRules, Reason: why, Wait: api.WaitNone, Timeout: replica.NodeTimeout})
+	})
 	if err == nil {
 		s.opts.Logger.Info("scaled-away nodes removed from the registry", "nodes", names)
 	}

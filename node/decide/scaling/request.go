@@ -142,8 +142,7 @@ func (o *request) history(open bool) []change {
 
 // command builds the override for a scaling request. It shortens the history to fit.
 func command(location routing.LocationName, from, to int, c cooldowns, by, why string, earlier []change) (intent.Command, error) {
-	d := detail{From: from, cooldowns: c, Earlier: earlier}
-	d.Earlier = d.Earlier[:min(len(d.Earlier), maxChanges-1)]
+	d := detail{From: from, cooldowns: c, Earlier: earlier[:min(len(earlier), maxChanges-1)]}
 	data, err := json.Marshal(d)
 	for err == nil && len(data) > intent.MaxDetail && len(d.Earlier) > 0 {
 		d.Earlier = d.Earlier[:len(d.Earlier)*3/4]

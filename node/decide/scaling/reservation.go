@@ -10,7 +10,6 @@ import (
 	"meridian/configs"
 	"meridian/internal/autoscale"
 	"meridian/internal/drill"
-	"meridian/node/base/replica"
 	"meridian/node/state/snapshot"
 	"meridian/routing"
 )
@@ -75,7 +74,7 @@ func (s *Scaler) Reserve(ctx context.Context, spec *drill.Spec, need drill.Scali
 	state.Reservation = v
 	c, err := command(at, is.Units, max(need.To, is.Wanted), state, spec.By, why, last.history(!r.applied(at, last.id())))
 	if err == nil {
-		_, err = s.opts.Override(ctx, []intent.Command{c}, api.ChangeOptions{By: spec.By, Reason: why, Wait: api.WaitNone, Timeout: replica.NodeTimeout})
+		_, err = s.submit(ctx, c)
 	}
 	return err
 }
@@ -139,7 +138,8 @@ func (s *Scaler) applyHold(l *snapshot.Live, f *evaluation, v *reservation) {
 		}
 		return
 	}
-	if v == nil || f.Units != f.present || anyDown(l) {
+	isDown := func(r configs.Region) bool { return l.Assess(r.Name).LastResort() }
+	if v == nil || f.Units != f.present || slices.ContainsFunc(l.Service.Regions, isDown) {
 		return
 	}
 	for i, r := range f.Readings {
@@ -150,13 +150,4 @@ func (s *Scaler) applyHold(l *snapshot.Live, f *evaluation, v *reservation) {
 	if before := max(v.Before, f.profile.Minimum); before < f.present {
 		f.Units, f.Why = before, "the units that were added for a drill are no longer needed"
 	}
-}
-
-func anyDown(l *snapshot.Live) bool {
-	for i := range l.Service.Regions {
-		if l.Assess(l.Service.Regions[i].Name).LastResort() {
-			return true
-		}
-	}
-	return false
 }

@@ -40,16 +40,6 @@ func (r *roster) of(location routing.LocationName) (out []members.Registration) 
 	return out
 }
 
-// age returns the age of a node's last report. If there is none, known is false and age
-// is the time that this node has been waiting for one.
-func (r *roster) age(n members.Registration) (age time.Duration, known bool) {
-	report, known := r.reports[n.ID]
-	if !known {
-		return r.now.Sub(r.began), false
-	}
-	return r.now.Sub(report.LastSeen), true
-}
-
 // acting returns the acting node of a location: the longest-running one that has a
 // driver. A node that is shutting down keeps acting until it has stopped, so that no other
 // node repeats its action in progress.
@@ -153,7 +143,11 @@ func (r *roster) unitCount(location routing.LocationName, units int, known bool,
 // counted.
 func (r *roster) gateways(location routing.LocationName) (n int) {
 	for _, node := range r.of(location) {
-		if age, _ := r.age(node); node.Has(intent.RoleGateway) && age < startTime {
+		seen := r.began // until its first report arrives
+		if report, known := r.reports[node.ID]; known {
+			seen = report.LastSeen
+		}
+		if node.Has(intent.RoleGateway) && r.now.Sub(seen) < startTime {
 			n++
 		}
 	}

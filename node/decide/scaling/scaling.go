@@ -234,12 +234,15 @@ func (s *Scaler) step() {
 	pause, err := s.act(ctx, d, l, &r, &last)
 	switch {
 	case s.opts.Group.Context().Err() != nil:
+		return
 	case err != nil && ctx.Err() != nil:
 		s.opts.Logger.Info("scaling action cancelled", "location", string(s.opts.Location), "reason", context.Cause(ctx))
-		s.setAttempt(last)
 	default:
-		s.recordAttempt(last, pause, err)
+		s.recordAttempt(&last, pause, err)
 	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.attempt = last
 }
 
 // Reasons for cancelling an action.
@@ -274,7 +277,7 @@ func (s *Scaler) resetActing() {
 }
 
 // recordAttempt records the result of an attempt and schedules the next one.
-func (s *Scaler) recordAttempt(a attempt, pause time.Duration, err error) {
+func (s *Scaler) recordAttempt(a *attempt, pause time.Duration, err error) {
 	if err != nil {
 		pause = retryDelay(err, a.failed)
 		a.failed, a.err = a.failed+1, shorten.To(err.Error(), nodereport.MaxScalingText)
@@ -284,7 +287,6 @@ func (s *Scaler) recordAttempt(a attempt, pause time.Duration, err error) {
 		a.failed, a.err = 0, ""
 	}
 	a.next = time.Now().Add(pause)
-	s.setAttempt(a)
 }
 
 // retryDelay returns the delay after a failed attempt, given the number of earlier
@@ -295,11 +297,4 @@ func retryDelay(err error, before int) time.Duration {
 		return min(busy.After, maxRetryAfter)
 	}
 	return backoff.Delay(minBackoff, maxBackoff, before)
-}
-
-// setAttempt stores an attempt for the next step.
-func (s *Scaler) setAttempt(a attempt) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.attempt = a
 }

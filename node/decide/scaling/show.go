@@ -150,13 +150,11 @@ func (s *Scaler) evaluationAt(ctx context.Context, node cluster.NodeID, units in
 	if node == s.opts.Peers.ID() {
 		return s.localEvaluation(units)
 	}
-	ctx, cancel := context.WithTimeout(ctx, evaluationTimeout)
-	defer cancel()
 	var request []byte
 	if units > 0 {
 		request = strconv.AppendInt(nil, int64(units), 10)
 	}
-	out, err := callEvaluation.Call(ctx, s.opts.Peers.Call, node, request)
+	out, err := callEvaluation.Call(ctx, rpc.WithTimeout(s.opts.Peers.Call, evaluationTimeout), node, request)
 	if err != nil {
 		s.opts.Logger.Debug("rule evaluation not received", "peer_id", node, "error", err)
 		return nil
