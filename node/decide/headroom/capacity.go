@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"meridian/cluster/intent"
-	"meridian/configs"
 	"meridian/node/base/members"
 	"meridian/node/state/snapshot"
 	"meridian/routing"
@@ -15,10 +14,6 @@ import (
 // listingTime is how long a new gateway may take to appear in the plan. One that is still not
 // listed is behind an address from the service document.
 const listingTime = 15 * time.Second
-
-func hasCapacity(g *snapshot.Generation) bool {
-	return slices.ContainsFunc(g.Service.Regions, func(r configs.Region) bool { return r.UnitRPS > 0 })
-}
 
 // Gateways counts the healthy gateways of a location. Without Meridian gateways, these are the
 // ones that the plan lists, or else the location counts as one.

@@ -18,7 +18,7 @@ import (
 
 // currentTraffic returns the owner's latest measurement, or nil if there is none.
 func (s *Service) currentTraffic(ctx context.Context, g *snapshot.Generation) *measured {
-	if !hasCapacity(g) {
+	if !g.HasCapacities() {
 		return nil
 	}
 	owner := s.opts.Owner()
@@ -103,7 +103,7 @@ func (s *Service) Drill(ctx context.Context, l *snapshot.Live, spec *drill.Spec,
 	if m != nil {
 		all = append(slices.Clone(all), m.Demand)
 	}
-	if len(all) == 0 || !hasCapacity(l.Generation) {
+	if len(all) == 0 || !l.HasCapacities() {
 		return nil
 	}
 	change := api.Scenario{Profile: string(spec.Profile), Disable: []string{string(spec.Location)}}

@@ -139,7 +139,7 @@ func (s *Service) addPeaks(candidates ...demand) peaks {
 
 func (s *Service) tick() {
 	l, owner := s.opts.Live(), cluster.NodeID("")
-	if l != nil && hasCapacity(l.Generation) {
+	if l != nil && l.HasCapacities() {
 		owner = s.opts.Owner()
 	}
 	if owner == s.opts.Cluster.ID() {
@@ -176,7 +176,7 @@ func (s *Service) Losses(l *snapshot.Live) (out []api.Headroom) {
 		return nil
 	}
 	why, known := "", s.results.Load()
-	if !hasCapacity(l.Generation) {
+	if !l.HasCapacities() {
 		why = "no location has a unitCapacity"
 	} else if len(known.losses) > 0 && time.Since(known.at) > resultLifetime {
 		why = "the node that measures the traffic does not respond"

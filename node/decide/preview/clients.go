@@ -10,11 +10,11 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster"
 	"meridian/cluster/intent"
-	"meridian/dnsserver"
 	"meridian/node/base/members"
 	"meridian/node/base/members/rpc"
 	"meridian/node/state/snapshot"
 	"meridian/routing/forecast"
+	"meridian/routing/geo"
 )
 
 const (
@@ -46,16 +46,11 @@ func (f *Forecasts) handleClients(context.Context, cluster.NodeID, rpc.None) (cl
 	if n > 0 {
 		out.Age = time.Since(since)
 	}
-	out.Clients = forecast.Thin(forecast.Merged(clientsOf(all)), maxClients)
-	return out, nil
-}
-
-func clientsOf(all []dnsserver.Asked) []forecast.Clients {
-	out := make([]forecast.Clients, 0, len(all))
 	for _, a := range all {
-		out = append(out, forecast.Clients{Profile: a.Profile, Client: a.Client, Weight: a.Queries})
+		out.Clients = append(out.Clients, forecast.Clients{Profile: a.Profile, Client: a.Client, Weight: a.Queries})
 	}
-	return out
+	out.Clients = forecast.Thin(forecast.Merged(out.Clients), maxClients)
+	return out, nil
 }
 
 // RecentClients returns the recent clients of all name servers, however few they are. If there
@@ -68,8 +63,9 @@ func (f *Forecasts) RecentClients(ctx context.Context, l *snapshot.Live) []forec
 // clients returns the client population for a forecast. It consists of the recent
 // clients of all name servers or, if there are too few, of Internet users by country.
 func (f *Forecasts) clients(ctx context.Context, l *snapshot.Live, least uint64) ([]forecast.Clients, api.ForecastClients) {
-	servers := slices.DeleteFunc(f.members.Registered(), func(r members.Registration) bool { return !r.Has(intent.RoleDNS) })
-	answers, failed := members.CallAll(ctx, f.members, servers, callClients, rpc.None{}, clientsTimeout, f.handleClients)
+	peers := f.opts.Members
+	servers := slices.DeleteFunc(peers.Registered(), func(r members.Registration) bool { return !r.Has(intent.RoleDNS) })
+	answers, failed := members.CallAll(ctx, peers, servers, callClients, rpc.None{}, clientsTimeout, f.handleClients)
 	about := api.ForecastClients{Source: "asked", Missing: slices.Sorted(maps.Keys(failed))}
 	var all []forecast.Clients
 	var age time.Duration
@@ -80,7 +76,7 @@ func (f *Forecasts) clients(ctx context.Context, l *snapshot.Live, least uint64)
 		about.Since = api.Instant(time.Now().Add(-age).Truncate(time.Second))
 	}
 	if about.Queries < least {
-		about.Source, all = "population", defaultPopulation(l)
+		about.Source, all = "population", forecast.Population(l.Structure.Clients(), geo.Users())
 	}
 	all = forecast.Merged(all)
 	about.Networks = len(all)

@@ -16,7 +16,6 @@ import (
 	"meridian/node/state/snapshot"
 	"meridian/routing"
 	"meridian/routing/forecast"
-	"meridian/routing/geo"
 )
 
 // Options are the parameters of New. All are required.
@@ -41,14 +40,11 @@ type Options struct {
 type RecentClients func() (clients []dnsserver.Asked, since time.Time, queries uint64)
 
 // Forecasts computes forecasts. It implements admin.ForecastSource.
-type Forecasts struct {
-	opts    Options
-	members members.Peers
-}
+type Forecasts struct{ opts Options }
 
 // New returns the Forecasts of a node.
 func New(o Options) *Forecasts {
-	f := &Forecasts{opts: o, members: o.Members}
+	f := &Forecasts{opts: o}
 	callClients.Handle(o.Members, f.handleClients)
 	return f
 }
@@ -208,7 +204,7 @@ func nestedProfiles(profiles []routing.Profile) map[routing.ProfileName]bool {
 func (f *Forecasts) loads(now time.Time, services ...*configs.Service) map[routing.LocationName]forecast.Load {
 	used, gateways := map[routing.LocationName]float64{}, map[routing.LocationName]float64{}
 	rates := f.opts.ClientRates()
-	for r, report := range members.InContact(f.members, now) {
+	for r, report := range members.InContact(f.opts.Members, now) {
 		if report.Load != nil && r.CanTakeOver() {
 			used[r.Place] += max(report.Load[autoscale.CPUPercent], report.Load[autoscale.ConnectionsPercent])
 			gateways[r.Place]++
@@ -232,10 +228,4 @@ func (f *Forecasts) loads(now time.Time, services ...*configs.Service) map[routi
 		}
 	}
 	return out
-}
-
-// defaultPopulation returns Internet users by country, for when too few queries have
-// been observed.
-func defaultPopulation(l *snapshot.Live) []forecast.Clients {
-	return forecast.Population(l.Structure.Clients(), geo.Users())
 }
