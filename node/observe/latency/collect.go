@@ -23,10 +23,11 @@ const (
 	clockTolerance = time.Minute
 )
 
-// takeHeader is the header of a request for samples, and of the reply.
-type takeHeader struct {
-	Version nodereport.TableVersion `json:"version"` // of the sender's table
-	Clock   time.Time               `json:"clock,omitzero"`
+// callHeader is the header of the requests and replies of callTake and callPost.
+type callHeader struct {
+	Version  nodereport.TableVersion `json:"version"`            // of the sender's table
+	Clock    time.Time               `json:"clock,omitzero"`     // in a reply to callTake
+	Accepted bool                    `json:"accepted,omitempty"` // in a reply to callPost
 }
 
 // reply is the result of asking one node for its samples.
@@ -50,23 +51,22 @@ func (s *Service) take(learner nodereport.TableVersion) (nodereport.TableVersion
 }
 
 func (s *Service) serveTake(_ context.Context, _ cluster.NodeID, body []byte) ([]byte, error) {
-	var request takeHeader
+	var request callHeader
 	if _, err := decodeMessage(body, &request); err != nil {
 		return nil, err
 	}
 	version, batch := s.take(request.Version)
-	return encodeBatch(takeHeader{Version: version, Clock: s.o.Now()}, batch), nil
+	return encodeBatch(callHeader{Version: version, Clock: s.o.Now()}, batch), nil
 }
 
 // ask takes the samples of another node.
 func (s *Service) ask(ctx context.Context, node Node) reply {
-	ctx, cancel := context.WithTimeout(ctx, takeTimeout)
-	defer cancel()
-	body, err := callTake.Call(ctx, s.o.Cluster.Call, node.ID, encodeMessage(takeHeader{Version: s.version()}, nil))
+	request := encodeMessage(callHeader{Version: s.version()}, nil)
+	body, err := callTake.Call(ctx, rpc.WithTimeout(s.o.Cluster.Call, takeTimeout), node.ID, request)
 	if err != nil {
 		return reply{node: node, err: err}
 	}
-	var header takeHeader
+	var header callHeader
 	batch, err := decodeBatch(body, &header)
 	node.Table = header.Version
 	return reply{node: node, batch: batch, offset: header.Clock.Sub(s.o.Now()), err: err}

@@ -1,41 +1,34 @@
 package latency
 
 import (
-	"errors"
-
 	"github.com/prometheus/client_golang/prometheus"
+
+	"meridian/node/base/scrape"
 )
 
-// registerMetrics registers gauges that are computed when they are read.
-func (s *Service) registerMetrics() error {
-	gauge := func(opts prometheus.GaugeOpts, value func(*snapshot) float64) error {
-		return s.o.Registerer.Register(prometheus.NewGaugeFunc(opts, func() float64 { return value(s.current.Load()) }))
+// newGauges exports the state of this node's table.
+func newGauges(s *Service) prometheus.Collector {
+	m := &scrape.Collector{}
+	version := m.Gauge("meridian_latency_table_version",
+		"Version of the learned latency table on this node, or 0 if there is none.")
+	networks := m.Gauge("meridian_latency_table_networks", "Client networks that have samples in the learned latency table.")
+	size := m.Gauge("meridian_latency_table_bytes", "Size of the learned latency table on disk and between nodes.")
+	age := m.Gauge("meridian_latency_table_age_seconds",
+		"Time since this version of the learned latency table was published, or 0 if there is none.")
+	learner := m.Gauge("meridian_latency_learner", "1 if this node learns the latency table for the cluster, otherwise 0.")
+	m.Read = func(ch chan<- prometheus.Metric) {
+		c, seconds, learning := s.current.Load(), 0.0, 0.0
+		if !c.Published.IsZero() {
+			seconds = max(s.o.Now().Sub(c.Published).Seconds(), 0)
+		}
+		if s.learning.Load() {
+			learning = 1
+		}
+		ch <- version(float64(c.Version.Number))
+		ch <- networks(float64(c.networks()))
+		ch <- size(float64(c.Version.Size))
+		ch <- age(seconds)
+		ch <- learner(learning)
 	}
-	return errors.Join(
-		gauge(prometheus.GaugeOpts{
-			Name: "meridian_latency_table_version", Help: "Version of the learned latency table on this node, or 0 if there is none.",
-		}, func(c *snapshot) float64 { return float64(c.Version.Number) }),
-		gauge(prometheus.GaugeOpts{
-			Name: "meridian_latency_table_networks", Help: "Client networks that have samples in the learned latency table.",
-		}, func(c *snapshot) float64 { return float64(c.networks()) }),
-		gauge(prometheus.GaugeOpts{
-			Name: "meridian_latency_table_bytes", Help: "Size of the learned latency table on disk and between nodes.",
-		}, func(c *snapshot) float64 { return float64(c.Version.Size) }),
-		gauge(prometheus.GaugeOpts{
-			Name: "meridian_latency_table_age_seconds", Help: "Time since this version of the learned latency table was published, or 0 if there is none.",
-		}, func(c *snapshot) float64 {
-			if c.Published.IsZero() {
-				return 0
-			}
-			return max(s.o.Now().Sub(c.Published).Seconds(), 0)
-		}),
-		gauge(prometheus.GaugeOpts{
-			Name: "meridian_latency_learner", Help: "1 if this node learns the latency table for the cluster, otherwise 0.",
-		}, func(*snapshot) float64 {
-			if s.learning.Load() {
-				return 1
-			}
-			return 0
-		}),
-	)
+	return m
 }

@@ -9,7 +9,6 @@ import (
 	"meridian/cluster"
 	"meridian/configs"
 	"meridian/internal/backoff"
-	"meridian/node/base/members/nodereport"
 	"meridian/node/base/members/rpc"
 	"meridian/routing/geo/rtt"
 )
@@ -31,12 +30,6 @@ var errNotReady = errors.New("no learner is ready")
 type post struct {
 	batch    *rtt.Batch
 	accepted chan bool // has room for the result
-}
-
-// postHeader is the header of a posted batch, and of the reply.
-type postHeader struct {
-	Version  nodereport.TableVersion `json:"version"` // of the sender's table
-	Accepted bool                    `json:"accepted,omitempty"`
 }
 
 // Post delivers samples to the learner. The batch must not be changed afterwards. The
@@ -77,11 +70,11 @@ func (s *Service) deliver(ctx context.Context, batch *rtt.Batch) (Node, error) {
 	case learner.ID == s.o.Self:
 		return learner, s.submit(ctx, batch)
 	}
-	body, err := callPost.Call(ctx, s.o.Cluster.Call, learner.ID, encodeBatch(postHeader{Version: s.version()}, batch))
+	body, err := callPost.Call(ctx, s.o.Cluster.Call, learner.ID, encodeBatch(callHeader{Version: s.version()}, batch))
 	if err != nil {
 		return learner, err
 	}
-	var result postHeader
+	var result callHeader
 	if _, err := decodeMessage(body, &result); err != nil {
 		return learner, err
 	}
@@ -95,7 +88,7 @@ func (s *Service) deliver(ctx context.Context, batch *rtt.Batch) (Node, error) {
 }
 
 func (s *Service) servePost(ctx context.Context, _ cluster.NodeID, body []byte) ([]byte, error) {
-	var request postHeader
+	var request callHeader
 	batch, err := decodeBatch(body, &request)
 	if err != nil {
 		return nil, err
@@ -107,7 +100,7 @@ func (s *Service) servePost(ctx context.Context, _ cluster.NodeID, body []byte) 
 	if err != nil && !errors.Is(err, errNotReady) {
 		return nil, err
 	}
-	return encodeMessage(postHeader{Version: s.version(), Accepted: err == nil}, nil), nil
+	return encodeMessage(callHeader{Version: s.version(), Accepted: err == nil}, nil), nil
 }
 
 // submit passes a batch to this node's learner, and waits for the result.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -114,7 +115,7 @@ func New(o Options) (*Service, error) {
 	s := &Service{o: o, fetching: make(chan struct{}, 1), posts: make(chan post), stopped: make(chan struct{})}
 	s.current.Store(&snapshot{})
 	s.lags.Store(&map[cluster.NodeID]lag{})
-	if err := s.registerMetrics(); err != nil {
+	if err := o.Registerer.Register(newGauges(s)); err != nil {
 		return nil, fmt.Errorf("registering metrics: %w", err)
 	}
 	o.Restore(stateFile, "the learned latency table is fetched from other nodes or learned again", func(g store.Generation) error {
@@ -161,11 +162,9 @@ func (s *Service) conditions(now time.Time, nodes nodeList) (rtt.Conditions, boo
 		return c, false
 	}
 	measuring := nodes.measuring()
-	locations := make([]rtt.Location, len(c.Locations))
+	c.Locations = slices.Clone(c.Locations)
 	for i, l := range c.Locations {
-		l.Measurable = measuring[l.Name]
-		locations[i] = l
+		c.Locations[i].Measurable = measuring[l.Name]
 	}
-	c.Locations = locations
 	return c, true
 }
