@@ -142,11 +142,8 @@ func (p *Prometheus) send(r *http.Request) (*rangeResponse, error) {
 	if errors.Is(err, context.DeadlineExceeded) {
 		return nil, errors.New("the request timed out")
 	}
-	if failed, ok := errors.AsType[*url.Error](err); ok {
-		return nil, failed.Err // without the URL, which is long
-	}
 	if err != nil {
-		return nil, err
+		return nil, errors.Unwrap(err) // without the URL, which is long
 	}
 	defer func() { _ = resp.Body.Close() }() // read only
 	body, err := io.ReadAll(io.LimitReader(resp.Body, maxResponse+1))

@@ -60,7 +60,11 @@ func (s *series) advance(now time.Time) {
 		return
 	}
 	if len(s.Units) > 0 && !s.Open.Before(s.Since) {
-		s.Cells = append(s.Cells, merge(s.Open, s.Units))
+		var values []float64
+		for _, t := range s.Units {
+			values = append(values, t.value())
+		}
+		s.Cells = append(s.Cells, cellOf(s.Open, values))
 	}
 	s.Open = open
 	if next := open.Add(s.grain); s.Since.After(next) { // the clock was set back
@@ -76,15 +80,6 @@ func (s *series) trim() {
 	s.Cells = slices.DeleteFunc(s.Cells, func(c autoscale.Cell) bool {
 		return c.Start.Before(s.Open.Add(-s.window)) || !c.Start.Before(s.Open)
 	})
-}
-
-// merge combines the values of all units into one cell.
-func merge(start time.Time, units map[cluster.NodeID]tally) autoscale.Cell {
-	var values []float64
-	for _, t := range units {
-		values = append(values, t.value())
-	}
-	return cellOf(start, values)
 }
 
 // cellOf builds a cell from values, which must not be empty.

@@ -107,9 +107,6 @@ func (n *Names) resolverWorks(name dnswire.Name, err error, known map[string]boo
 // resolvedByPeers returns the names for which another node has fresh addresses.
 func (n *Names) resolvedByPeers(names []dnswire.Name) map[dnswire.Name]bool {
 	ctx, peers, out := n.opts.Group.Context(), n.opts.Peers, map[dnswire.Name]bool{}
-	if peers == nil {
-		return out
-	}
 	for batch := range slices.Chunk(names, namesPerCall) {
 		replies, _ := members.CallAll(ctx, peers, peers.Reachable(), callAddresses, batch, borrowTimeout, nil)
 		for _, shared := range replies {

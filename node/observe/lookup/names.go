@@ -52,7 +52,7 @@ type Options struct {
 	Servers    []netip.AddrPort      // recursive DNS servers
 	Live       func() *snapshot.Live // returns the active snapshot, or nil if there is none yet
 	Publisher  Publisher
-	Peers      members.Peers              // may be nil
+	Peers      members.Peers
 	Suspect    func(healthprobe.TargetID) // probes a target immediately
 	Group      *lifecycle.Group
 	State      *statefile.Dir
@@ -65,9 +65,8 @@ func New(o Options) (*Names, error) {
 	n := &Names{opts: o, followed: make(chan struct{}, 1)}
 	n.aliases.Store(&map[dnswire.Name][]healthprobe.TargetID{})
 	n.failures.Store(&aliasFailures{})
-	if o.Peers != nil {
-		callAddresses.Handle(o.Peers, n.shareAddresses)
-	}
+	n.steered.Store(&map[dnswire.Name]steering{})
+	callAddresses.Handle(o.Peers, n.shareAddresses)
 	var err error
 	n.resolver, err = resolver.New(resolver.Options{
 		Servers: o.Servers, MaxNames: 2*snapshot.MaxFlattened + healthprobe.MaxTargets,

@@ -55,6 +55,9 @@ func startResolver(
 	}
 	t.Cleanup(server.Close)
 	p := f.Publisher(t, document, publisher.Hooks{})
+	if peers == nil {
+		peers = f.Members
+	}
 	n, err := New(Options{
 		Servers: []netip.AddrPort{server.Addr()}, Live: p.Load, Publisher: p, Peers: peers,
 		Group: f.Group, State: f.State, Logger: f.Logger, Registerer: f.Registry,

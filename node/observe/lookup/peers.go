@@ -39,7 +39,7 @@ func (n *Names) shareAddresses(_ context.Context, _ cluster.NodeID, names []dnsw
 // two seconds.
 func (n *Names) AskPeers() {
 	flattened := n.flattened.Load()
-	if flattened == nil || n.opts.Peers == nil {
+	if flattened == nil {
 		return
 	}
 	wanted := slices.DeleteFunc(slices.Clone(*flattened), func(name dnswire.Name) bool { return !n.resolver.Wants(name) })

@@ -37,7 +37,7 @@ func (n *Names) FindSteering(ctx context.Context) {
 	if l == nil {
 		return
 	}
-	known, next, now := n.steering(), map[dnswire.Name]steering{}, time.Now()
+	known, next, now := *n.steered.Load(), map[dnswire.Name]steering{}, time.Now()
 	var due []dnswire.Name
 	for _, name := range slices.DeleteFunc(l.FlattenedNames(), n.resolver.IsLocal) {
 		if s, looked := known[name]; looked {
@@ -54,14 +54,6 @@ func (n *Names) FindSteering(ctx context.Context) {
 		}
 	}
 	n.steered.Store(&next)
-}
-
-// steering returns the results of the checks. The caller must not modify them.
-func (n *Names) steering() map[dnswire.Name]steering {
-	if known := n.steered.Load(); known != nil {
-		return *known
-	}
-	return nil
 }
 
 // distantClients returns one client network in North America and one in Europe.
@@ -93,7 +85,7 @@ func steeredText(name dnswire.Name) string {
 // steeredNames reports flattened names that are geo-steered.
 func (n *Names) steeredNames(l *snapshot.Live) []api.Problem {
 	var out []api.Problem
-	known := n.steering()
+	known := *n.steered.Load()
 	for _, name := range l.FlattenedNames() {
 		if known[name].found {
 			out = append(out, api.NewProblem(catalogue.NameSteered, "name/"+string(name), "%s", steeredText(name)))
@@ -107,7 +99,7 @@ func (n *Names) steeredNames(l *snapshot.Live) []api.Problem {
 func (n *Names) NoteSteering(l *snapshot.Live, t *routing.Trace) {
 	for _, endpoint := range t.Outcome.Endpoints {
 		id, known := l.EndpointOf(endpoint)
-		if name := l.Index.Flattened[id]; known && n.steering()[name].found {
+		if name := l.Index.Flattened[id]; known && (*n.steered.Load())[name].found {
 			last := &t.Steps[len(t.Steps)-1]
 			last.Notes = append(last.Notes, steeredText(name))
 		}

@@ -38,18 +38,15 @@ func (r addrResolver) LookupAddrs(ctx context.Context, host string) ([]netip.Add
 		return nil, err
 	}
 	a, err := r.Lookup(ctx, name)
-	if reason, denied := denials()[resolver.KindOf(err)]; denied {
+	// These errors mean that the name has no address.
+	denials := map[resolver.Kind]healthprobe.Reason{
+		resolver.NXDomain: healthprobe.ReasonNXDomain, resolver.NoData: healthprobe.ReasonNoData,
+		resolver.AliasLoop: healthprobe.ReasonAliasLoop,
+	}
+	if reason, denied := denials[resolver.KindOf(err)]; denied {
 		return nil, &healthprobe.Denial{Reason: reason, Err: err}
 	}
 	return a.Addrs, err
-}
-
-// denials maps the lookup errors that mean a name has no address to probe failure
-// reasons.
-func denials() map[resolver.Kind]healthprobe.Reason {
-	return map[resolver.Kind]healthprobe.Reason{
-		resolver.NXDomain: healthprobe.ReasonNXDomain, resolver.NoData: healthprobe.ReasonNoData, resolver.AliasLoop: healthprobe.ReasonAliasLoop,
-	}
 }
 
 // OpenProber creates the prober, which looks up the names of targets with r. It must be
@@ -156,15 +153,11 @@ func (ob *Observer) Start() error {
 // Load restores the health statuses that the last run saved, including frozen ones.
 // They are used until new probe results arrive.
 func (ob *Observer) Load() {
-	ob.loadHealth()
-	ob.loadFrozen()
-}
-
-func (ob *Observer) loadHealth() {
-	if ob.prober == nil {
-		return
+	if ob.prober != nil {
+		ob.opts.State.Restore(healthFile, "the health of targets is unknown until they are probed",
+			func(g store.Generation) error { return ob.prober.Import(g.Data, time.Since(g.SavedAt)) })
 	}
-	ob.opts.State.Restore(healthFile, "the health of targets is unknown until they are probed", func(g store.Generation) error { return ob.prober.Import(g.Data, time.Since(g.SavedAt)) })
+	ob.loadFrozen()
 }
 
 func (ob *Observer) saveHealth() error {
