@@ -34,7 +34,13 @@ func (rt *Router) Alternatives(
 		return rt.siblings(l, profile, why, canServe)
 	}
 	b := boundaryOf(l, profile, client, rt.opts.Location)
-	for _, id := range rt.failoverLocations(l, profile, client, why, b) {
+	from, assigned := l.Structure.LocationID(rt.opts.Location) // the location whose limits apply to the relay
+	if why.Late() && (b == nil || !assigned) {                 // late requests follow DNS out of a strict mapping
+		from = routing.NoLocation
+	} else if !assigned {
+		return nil
+	}
+	for _, id := range rt.failoverLocations(l, profile, client, why, from) {
 		if at := l.Service.Plan.Locations[id].Name; b.Allows(at) {
 			out = append(out, rt.servingPeers(l, profile, at, canServe)...)
 		}
@@ -43,7 +49,7 @@ func (rt *Router) Alternatives(
 	if !why.UsesLastResorts() {
 		return out
 	}
-	for _, id := range rt.lastResortLocations(l, profile, client, why, b) {
+	for _, id := range l.Snapshot.LastResorts(profile, client, from) {
 		if at := l.Service.Plan.Locations[id].Name; b.Allows(at) {
 			out = append(out, rt.lastResortPeers(l, profile, at, canServe, out)...)
 		}
@@ -60,26 +66,6 @@ func (rt *Router) siblings(
 		return nil
 	}
 	return rt.servingPeers(l, profile, rt.opts.Location, canServe)
-}
-
-// origin returns the location whose limits apply to a relay. ok is false if there can be no relay.
-func (rt *Router) origin(l *snapshot.Live, why disposition.Reason, b *routing.Boundary) (_ routing.LocationID, ok bool) {
-	here, assigned := l.Structure.LocationID(rt.opts.Location)
-	if why.Late() && (b == nil || !assigned) { // late requests follow DNS out of a strict mapping
-		return routing.NoLocation, true
-	}
-	return here, assigned
-}
-
-// lastResortLocations is like failoverLocations, but includes the locations that are down.
-func (rt *Router) lastResortLocations(
-	l *snapshot.Live, profile routing.ProfileID, client netip.Addr, why disposition.Reason, b *routing.Boundary,
-) []routing.LocationID {
-	from, ok := rt.origin(l, why, b)
-	if !ok {
-		return nil
-	}
-	return l.Snapshot.LastResorts(profile, client, from)
 }
 
 // lastResortPeers lists the other gateways of a location that can serve a request, whatever their
@@ -107,12 +93,8 @@ func (rt *Router) lastResortPeers(
 
 // failoverLocations lists the locations that a request may be relayed to, best first.
 func (rt *Router) failoverLocations(
-	l *snapshot.Live, profile routing.ProfileID, client netip.Addr, why disposition.Reason, b *routing.Boundary,
+	l *snapshot.Live, profile routing.ProfileID, client netip.Addr, why disposition.Reason, here routing.LocationID,
 ) []routing.LocationID {
-	here, ok := rt.origin(l, why, b)
-	if !ok {
-		return nil
-	}
 	all := l.Snapshot.Alternatives(profile, client, here)
 	i := slices.Index(all, here)
 	switch {

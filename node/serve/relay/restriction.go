@@ -56,14 +56,10 @@ func boundaryOf(l *snapshot.Live, profile routing.ProfileID, client netip.Addr, 
 	if !l.Structure.HasResidency() {
 		return nil
 	}
-	if isDerived(l, profile) {
+	if l.Service.Derived[l.Service.Plan.Profiles[profile].Name] {
 		profile, _ = l.Structure.ProfileID(routing.ProfileName(l.Service.Name))
 	}
 	return l.Snapshot.Boundary(profile, client, reached)
-}
-
-func isDerived(l *snapshot.Live, profile routing.ProfileID) bool {
-	return l.Service.Derived[l.Service.Plan.Profiles[profile].Name]
 }
 
 // Access implements record.Restriction. A backend without a region is assumed to be in the
