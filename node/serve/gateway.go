@@ -45,7 +45,7 @@ type gatewayParts struct {
 func newGateway(b *base.Stage, st *state.Stage, d *declare.Stage, o *observe.Stage, dc *decide.Stage) gatewayParts {
 	c, live := b.Config, st.Publisher.Load
 	counts := counters.New(counters.Options{
-		Node: c.Name, Location: c.Location, Live: live, Peers: b.Members, RPC: b.Members,
+		Node: c.Name, Location: c.Location, Live: live, Peers: b.Members,
 		Group: b.Group, State: b.Files, Logger: b.Log, Registerer: b.Registry,
 	})
 	purgeLog := purges.New(b.Records)

@@ -63,9 +63,8 @@ func New(b *base.Stage, st *state.Stage, d *declare.Stage, o *observe.Stage, dc 
 	b.Group.OnStart(lifecycle.Run, func() { certs.Start(o.Names.Resolver().Alias, dns.Delegation().Current) })
 	if c.Gateway != nil && c.Cluster != nil {
 		monitor := &relay.Monitor{Check: s.RelayCheck, Node: c.Name, Problems: b.Problems}
-		b.Group.OnStart(lifecycle.Run, func() {
-			b.Group.Every("testing relay connections", relay.MonitorInterval, func() { monitor.Poll(b.Group.Context()) })
-		})
+		poll := func() { monitor.Poll(b.Group.Context()) }
+		b.Group.Periodic(lifecycle.Run, "testing relay connections", relay.MonitorInterval, poll)
 	}
 	return s, err
 }

@@ -91,9 +91,8 @@ func (s *Server) setProbes(all []healthprobe.Target) (changed bool) {
 	valid := slices.DeleteFunc(slices.Clone(local), func(t healthprobe.Target) bool {
 		err := t.Validate()
 		if err != nil {
-			p := cannotProbe(string(t.ID), err.Error())
-			p.Severity = catalogue.Info // with a released document, `meridian status` keeps its exit code
-			invalid = append(invalid, p)
+			// With a released document, `meridian status` keeps its exit code.
+			invalid = append(invalid, cannotProbe(string(t.ID), err.Error()).As(catalogue.Info))
 		}
 		return err != nil
 	})

@@ -112,7 +112,7 @@ func New(o Options) (*Certificates, error) {
 	for _, result := range []string{resultDone, resultFailed} {
 		out.orders.WithLabelValues(result)
 	}
-	out.sealed.Any.Watch(replica.Watcher{Changed: out.Changed})
+	out.sealed.Any.Watch(replica.Watcher{Changed: func() { lifecycle.Signal(out.changed) }})
 	out.table.Store(newTable(nil, nil))
 	if err := errors.Join(o.Registerer.Register(out.orders), o.Registerer.Register(newValidityCollector(out))); err != nil {
 		return nil, fmt.Errorf("registering metrics: %w", err)
@@ -126,9 +126,6 @@ func (c *Certificates) Start(lookupCNAME LookupCNAME, lookupDelegation LookupDel
 	c.group.OnSignal("certificate records", c.changed, 100*time.Millisecond, c.Refresh)
 	c.group.Every("certificate orders", time.Second, c.Step)
 }
-
-// Changed schedules a refresh of the records.
-func (c *Certificates) Changed() { lifecycle.Signal(c.changed) }
 
 // Follow updates the served certificates when the plan changes. It must be called after
 // each publish.

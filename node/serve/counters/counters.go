@@ -17,7 +17,6 @@ import (
 	"meridian/internal/storage/store"
 	"meridian/node/base/lifecycle"
 	"meridian/node/base/members"
-	"meridian/node/base/members/rpc"
 	"meridian/node/base/statefile"
 	"meridian/node/state/snapshot"
 	"meridian/routing"
@@ -32,7 +31,6 @@ type Options struct {
 	Location routing.LocationName
 	Live     func() *snapshot.Live
 	Peers    members.Peers
-	RPC      rpc.Registry
 
 	Group      *lifecycle.Group
 	State      *statefile.Dir
@@ -51,10 +49,11 @@ type Counters struct {
 func New(o Options) *Counters {
 	c := &Counters{opts: o, counters: policy.Counters{Quotas: quota.New(o.Node, time.Now())}}
 	c.quotaSyncer = newQuotaSyncer(quotaOptions{
-		Store: c.counters.Quotas, Enabled: c.usesQuotas, Peers: c.quotaPeers, Call: o.Peers.Call, RPC: o.RPC, Logger: o.Logger,
-		Save: func(data []byte) error { return o.State.Disk().Save(quotasFile, data) },
+		Store: c.counters.Quotas, Enabled: c.usesQuotas, Peers: c.quotaPeers, Call: o.Peers.Call, RPC: o.Peers,
+		Logger: o.Logger,
+		Save:   func(data []byte) error { return o.State.Disk().Save(quotasFile, data) },
 	})
-	callLimits.Handle(o.RPC, c.receiveLimits)
+	callLimits.Handle(o.Peers, c.receiveLimits)
 	return c
 }
 

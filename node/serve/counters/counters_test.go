@@ -3,14 +3,13 @@ package counters
 import (
 	"testing"
 
-	"meridian/node/base/members/rpc"
 	"meridian/node/nodetest"
 	"meridian/node/state/snapshot"
 )
 
 func TestLimitMetricsAreRegistered(t *testing.T) {
 	f := nodetest.New(t)
-	c := New(Options{Live: func() *snapshot.Live { return nil }, Peers: f.Members, RPC: rpc.Mux{}, Group: f.Group, State: f.State, Logger: f.Logger, Registerer: f.Registry})
+	c := New(Options{Live: func() *snapshot.Live { return nil }, Peers: f.Members, Group: f.Group, State: f.State, Logger: f.Logger, Registerer: f.Registry})
 	if _, err := c.Open(); err != nil {
 		t.Fatal(err)
 	}

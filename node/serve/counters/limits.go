@@ -3,7 +3,6 @@ package counters
 import (
 	"context"
 	"fmt"
-	"sync"
 	"time"
 
 	"meridian/cluster"
@@ -39,11 +38,8 @@ func (c *Counters) sendLimits() {
 	usage := c.counters.Rates.Usage(time.Now())
 	ctx, cancel := context.WithTimeout(c.opts.Group.Context(), limitsInterval)
 	defer cancel()
-	var all sync.WaitGroup
-	for _, id := range peers {
-		all.Go(func() { _, _ = callLimits.Call(ctx, c.opts.Peers.Call, id, usage) }) // an error loses nothing, because every message has the complete counters
-	}
-	all.Wait()
+	// An error loses nothing, because every message has the complete counters.
+	rpc.Each(peers, func(id cluster.NodeID) (rpc.None, error) { return callLimits.Call(ctx, c.opts.Peers.Call, id, usage) })
 }
 
 // receiveLimits handles callLimits by merging the counters of another gateway in this

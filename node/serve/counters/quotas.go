@@ -103,10 +103,9 @@ func (s *quotaSyncer) start(g *lifecycle.Group) {
 
 // Wake must be called after the plan has changed.
 func (s *quotaSyncer) Wake() {
-	if !s.o.Enabled() {
-		return
+	if s.o.Enabled() {
+		lifecycle.Signal(s.wake)
 	}
-	lifecycle.Signal(s.wake)
 }
 
 // Shutdown saves and sends the last changes. The background task must have stopped.

@@ -19,9 +19,6 @@ type Beacon interface {
 // beaconProblems reports the locations that the beacon cannot measure because a
 // certificate is missing.
 func (ed *Edge) beaconProblems() []api.Problem {
-	if ed.gateway == nil {
-		return nil
-	}
 	hosts := ed.beacon.Uncertified(ed.gateway.Certificates().Has)
 	if len(hosts) == 0 {
 		return nil

@@ -27,7 +27,7 @@ func uncoveredNames(s *configs.Service, store *servercert.Store) []string {
 
 func (ed *Edge) nameProblems() []api.Problem {
 	l := ed.opts.Live()
-	if ed.gateway == nil || l == nil {
+	if l == nil {
 		return nil
 	}
 	names, node := uncoveredNames(l.Service, ed.gateway.Certificates()), ed.opts.Node

@@ -81,6 +81,9 @@ func (ed *Edge) NotReady(l *snapshot.Live) string {
 
 // Problems reports what is wrong with the gateway's address and listeners.
 func (ed *Edge) Problems() []api.Problem {
+	if ed.gateway == nil {
+		return nil
+	}
 	return slices.Concat(ed.opts.Address.Problems(), ed.unboundListeners(), ed.beaconProblems(), ed.nameProblems(),
 		ed.overloadProblems())
 }

@@ -40,7 +40,7 @@ func serve(t *testing.T, document string, allow []netip.Prefix) (*Edge, *apiprox
 	c := &nodefile.Gateway{
 		Listen: []nodefile.GatewayListener{{Address: "127.0.0.1:0"}}, Advertise: []netip.Addr{netip.MustParseAddr("192.0.2.10")}, AllowedBackends: allow,
 	}
-	counts := counters.New(counters.Options{Live: p.Load, Peers: f.Members, RPC: rpc.Mux{}, Group: f.Group, State: f.State, Logger: f.Logger, Registerer: f.Registry})
+	counts := counters.New(counters.Options{Live: p.Load, Peers: f.Members, Group: f.Group, State: f.State, Logger: f.Logger, Registerer: f.Registry})
 	apis := apiproxy.New(apiproxy.Options{
 		Node: nodetest.Name, Location: nodetest.Location, Config: c, Live: p.Load, Counters: counts,
 		Resolvers: []netip.AddrPort{netip.MustParseAddrPort("127.0.0.1:1")}, // no test looks up a name

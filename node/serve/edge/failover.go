@@ -67,7 +67,7 @@ const silenceCheckInterval = 500 * time.Millisecond
 // clients that are waiting for a dead peer. Requests to a silent backend keep waiting,
 // because it may only be busy.
 func (ed *Edge) checkSilence() {
-	if ed.opts.Live() == nil || ed.gateway == nil {
+	if ed.opts.Live() == nil {
 		return
 	}
 	ed.gateway.PeerLinks().DisconnectDead(ed.opts.Router.PeerDown)

@@ -128,10 +128,7 @@ func (ed *Edge) Counts() stats.Counts {
 
 // ProfileCounts is like Counts, for one profile.
 func (ed *Edge) ProfileCounts(name routing.ProfileName, detailed bool) stats.ProfileCounts {
-	if ed.gateway == nil {
-		return stats.ProfileCounts{}
-	}
-	return ed.gateway.Stats().ProfileCounts(name, detailed)
+	return ed.Counters().ProfileCounts(name, detailed)
 }
 
 // Counters returns the live counters of the gateway, which are empty if there is none.

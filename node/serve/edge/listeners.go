@@ -281,10 +281,7 @@ func (ed *Edge) logStream(c l4.Connection) {
 
 // unboundListeners reports the listeners of the plan that this gateway could not bind.
 func (ed *Edge) unboundListeners() (out []api.Problem) {
-	if ed.proxy == nil {
-		return nil
-	}
-	for _, l := range ed.proxy.Status() {
+	for _, l := range ed.ListenerCounts() {
 		for _, a := range l.Addresses {
 			if a.Err != nil {
 				out = append(out, api.NewProblem(catalogue.ListenerNotBound, "listener/"+l.Name,

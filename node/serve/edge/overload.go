@@ -9,9 +9,6 @@ import (
 
 // overloadProblems reports the services that have reached their share of one of the gateway's limits.
 func (ed *Edge) overloadProblems() (out []api.Problem) {
-	if ed.gateway == nil {
-		return nil
-	}
 	for _, r := range ed.gateway.Shares().Refusals() {
 		kind, name := "profile", cmp.Or(r.Name, "(none)")
 		if r.Listener {

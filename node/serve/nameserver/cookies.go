@@ -53,33 +53,27 @@ func sharedCookies(keyFile string) (out dnsserver.CookieSecrets, err error) {
 	if err != nil {
 		return out, err
 	}
-	for i, k := range keys {
+	var all []dnsserver.CookieSecret
+	for _, k := range keys {
 		derived := secret.Derive(k, cookiePurpose, 0)
-		if i == 0 {
-			copy(out.Current[:], derived[:])
-			continue
-		}
-		out.Others = append(out.Others, dnsserver.CookieSecret(derived[:len(out.Current)]))
+		all = append(all, dnsserver.CookieSecret(derived[:len(out.Current)]))
 	}
-	return out, nil
+	return dnsserver.CookieSecrets{Current: all[0], Others: all[1:]}, nil
 }
 
 // parseCookies parses a file with one secret of 32 hexadecimal digits per line. The
 // first one signs new cookies and the others are still accepted.
 func parseCookies(path, text string) (out dnsserver.CookieSecrets, err error) {
+	var all []dnsserver.CookieSecret
 	for i, line := range strings.Fields(text) {
 		raw, err := hex.DecodeString(line)
 		if err != nil || len(raw) != len(out.Current) {
 			return out, fmt.Errorf("%s: cookie secret %d must be %d hexadecimal digits", path, i+1, 2*len(out.Current))
 		}
-		if i == 0 {
-			copy(out.Current[:], raw)
-			continue
-		}
-		out.Others = append(out.Others, dnsserver.CookieSecret(raw))
+		all = append(all, dnsserver.CookieSecret(raw))
 	}
-	if out.Current == (dnsserver.CookieSecret{}) {
+	if len(all) == 0 || all[0] == (dnsserver.CookieSecret{}) {
 		return out, fmt.Errorf("%s has no usable cookie secret; the first line must be %d hexadecimal digits and not all zeros", path, 2*len(out.Current))
 	}
-	return out, nil
+	return dnsserver.CookieSecrets{Current: all[0], Others: all[1:]}, nil
 }

@@ -57,6 +57,5 @@ func aliasTarget(l *snapshot.Live, q dnsserver.Question, r *dnsserver.Reply) (_ 
 	}
 	target, err := dnswire.ParseName(r.Answers[n-1].Data)
 	loops := slices.ContainsFunc(r.Answers, func(a dnsserver.ReplyRecord) bool { return a.Name == target })
-	ours := slices.ContainsFunc(l.Service.Zones, func(z dnsserver.Zone) bool { return target.IsSubdomainOf(z.Origin) })
-	return target, err == nil && ours && !loops
+	return target, err == nil && l.InOwnZone(target) && !loops
 }
