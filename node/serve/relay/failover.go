@@ -34,10 +34,8 @@ func (rt *Router) Alternatives(
 		return rt.siblings(l, profile, why, canServe)
 	}
 	b := boundaryOf(l, profile, client, rt.opts.Location)
-	from, assigned := l.Structure.LocationID(rt.opts.Location) // the location whose limits apply to the relay
-	if why.Late() && (b == nil || !assigned) {                 // late requests follow DNS out of a strict mapping
-		from = routing.NoLocation
-	} else if !assigned {
+	from, ok := rt.origin(l, why, b)
+	if !ok {
 		return nil
 	}
 	for _, id := range rt.failoverLocations(l, profile, client, why, from) {
@@ -66,6 +64,15 @@ func (rt *Router) siblings(
 		return nil
 	}
 	return rt.servingPeers(l, profile, rt.opts.Location, canServe)
+}
+
+// origin returns the location whose limits apply to a relay. ok is false if there can be no relay.
+func (rt *Router) origin(l *snapshot.Live, why disposition.Reason, b *routing.Boundary) (_ routing.LocationID, ok bool) {
+	here, assigned := l.Structure.LocationID(rt.opts.Location)
+	if why.Late() && (b == nil || !assigned) { // late requests follow DNS out of a strict mapping
+		return routing.NoLocation, true
+	}
+	return here, assigned
 }
 
 // lastResortPeers lists the other gateways of a location that can serve a request, whatever their
