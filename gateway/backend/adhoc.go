@@ -31,11 +31,7 @@ type adhocOrigins struct {
 // breaker, credentials and connections. If u is not an http or https URL with a host,
 // the target's Do method returns an error.
 func (s *Set) At(u *url.URL) *Target {
-	host, port, err := hostPort(u)
-	if err != nil {
-		return s.owner.invalidTarget(u, err)
-	}
-	if e := s.backendForURL(u, net.JoinHostPort(host, strconv.Itoa(int(port)))); e != nil {
+	if e := s.backendForURL(u); e != nil {
 		matched := *e
 		matched.setURL(u)
 		return &Target{name: e.name, kind: e.origin.config.kind, single: &matched, counts: e.counts, budget: s.targets[strings.ToLower(e.name)].budget}
@@ -53,7 +49,7 @@ func (s *Set) AtUntrusted(u *url.URL) *Target {
 func (b *Backends) targetFor(config Backend) *Target {
 	o, err := b.adhocOriginFor(config)
 	if err != nil {
-		return b.invalidTarget(config.URL, err)
+		return &Target{name: config.URL.Redacted(), invalid: err, counts: b.adhoc.counts}
 	}
 	return b.adhocTarget(config.URL, o)
 }
@@ -65,16 +61,15 @@ func (b *Backends) adhocTarget(u *url.URL, o *origin) *Target {
 	return &Target{name: e.url, single: e, counts: e.counts}
 }
 
-// invalidTarget returns a target that always fails with err.
-func (b *Backends) invalidTarget(u *url.URL, err error) *Target {
-	return &Target{name: u.Redacted(), invalid: err, counts: b.adhoc.counts}
-}
-
 // backendForURL returns the configured backend that matches u with the longest path, or
 // nil if none matches.
-func (s *Set) backendForURL(u *url.URL, target string) *endpoint {
+func (s *Set) backendForURL(u *url.URL) *endpoint {
+	host, port, err := hostPort(u)
+	if err != nil {
+		return nil
+	}
 	var best *endpoint
-	path := strings.TrimSuffix(u.Path, "/")
+	target, path := net.JoinHostPort(host, strconv.Itoa(int(port))), strings.TrimSuffix(u.Path, "/")
 	for _, e := range s.endpoints {
 		same := e.scheme == u.Scheme && e.origin.config.target == target && !e.origin.service.Remote
 		if same && hasPathPrefix(e.path, path) && (best == nil || len(e.path) > len(best.path)) {

@@ -21,10 +21,10 @@ func sessionValue(key []byte, pool, backend string) string {
 // sessionFrom returns the value of the pool's session cookie in r, or "" if r has no
 // valid one.
 func (p *pool) sessionFrom(r *http.Request) string {
-	if p.cookie == "" {
+	if p.config.SessionCookie == "" {
 		return ""
 	}
-	for _, cookie := range r.CookiesNamed(p.cookie) {
+	for _, cookie := range r.CookiesNamed(p.config.SessionCookie) {
 		if p.sessions[cookie.Value] != nil {
 			return cookie.Value // r may also carry cookies of this name for other paths or domains
 		}
@@ -36,10 +36,13 @@ func (p *pool) sessionFrom(r *http.Request) string {
 // the client is already bound to m, or if a shared cache could serve the response to
 // other clients.
 func (p *pool) setSessionCookie(res *http.Response, m *member, session string, r *http.Request) {
-	if p.cookie == "" || session == m.session || sharedCacheable(res.Header) {
+	if p.config.SessionCookie == "" || session == m.session || sharedCacheable(res.Header) {
 		return
 	}
-	cookie := http.Cookie{Name: p.cookie, Value: m.session, Path: "/", HttpOnly: true, Secure: r.Header.Get("X-Forwarded-Proto") == "https"}
+	cookie := http.Cookie{
+		Name: p.config.SessionCookie, Value: m.session, Path: "/",
+		HttpOnly: true, Secure: r.Header.Get("X-Forwarded-Proto") == "https",
+	}
 	if cookie.Secure && r.Header.Get("Sec-Fetch-Site") == "cross-site" {
 		cookie.SameSite = http.SameSiteNoneMode // otherwise browsers omit the cookie from cross-site requests
 	}

@@ -170,11 +170,7 @@ func (b *Backends) applyOverrides() {
 		b.mu.Unlock()
 		now := time.Now()
 		for _, c := range circuits {
-			if o, ok := overrides[strings.ToLower(c.name)]; ok {
-				c.setOverride(&o, now)
-			} else {
-				c.setOverride(nil, now)
-			}
+			c.setOverride(overrides[strings.ToLower(c.name)], now)
 		}
 		b.mu.Lock()
 		done := version == b.generation
@@ -185,14 +181,12 @@ func (b *Backends) applyOverrides() {
 	}
 }
 
-// circuitsAndOrigins returns all circuits and origins that are in use, including ad hoc
-// origins.
-func (b *Backends) circuitsAndOrigins() (circuits []*circuit, origins []*origin) {
+// origins returns all origins that are in use, including ad hoc ones.
+func (b *Backends) origins() []*origin {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	circuits = slices.AppendSeq(make([]*circuit, 0, len(b.shared.circuits)), maps.Values(b.shared.circuits))
-	origins = slices.AppendSeq(make([]*origin, 0, len(b.shared.origins)), maps.Values(b.shared.origins))
-	return circuits, append(origins, b.adhoc.byKey.Values()...)
+	planned := slices.AppendSeq(make([]*origin, 0, len(b.shared.origins)), maps.Values(b.shared.origins))
+	return append(planned, b.adhoc.byKey.Values()...)
 }
 
 // Shutdown closes idle connections and waits for running lookups. In-flight requests
@@ -204,8 +198,7 @@ func (b *Backends) Shutdown(ctx context.Context) error {
 		b.running.Wait()
 		close(done)
 	}()
-	_, origins := b.circuitsAndOrigins()
-	for _, o := range origins {
+	for _, o := range b.origins() {
 		o.retire()
 	}
 	b.pins.expire(time.Now())

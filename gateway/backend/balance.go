@@ -38,12 +38,12 @@ type selector struct {
 func (p *pool) selectorFor(r *http.Request, clientOf func(context.Context) netip.Addr) selector {
 	var s selector
 	switch {
-	case p.balance != Hash:
-		s.balance = p.balance
-	case p.hashHeader == "":
+	case p.config.Balance != Hash:
+		s.balance = p.config.Balance
+	case p.config.HashHeader == "":
 		s = p.selectorForClient(clientOf(r.Context()))
 	default:
-		if value := strings.Join(r.Header[p.hashHeader], ", "); value != "" {
+		if value := strings.Join(r.Header[p.config.HashHeader], ", "); value != "" {
 			s.balance, s.hash = Hash, hashOf(value)
 		}
 	}
@@ -55,27 +55,28 @@ func (p *pool) selectorFor(r *http.Request, clientOf func(context.Context) netip
 // pool.
 func (p *pool) selectorForClient(client netip.Addr) selector {
 	switch {
-	case p == nil, p.balance == Hash && !client.IsValid():
+	case p == nil, p.config.Balance == Hash && !client.IsValid():
 		return selector{}
-	case p.balance == Hash:
+	case p.config.Balance == Hash:
 		return selector{balance: Hash, hash: hashAddr(client)}
 	}
-	return selector{balance: p.balance}
+	return selector{balance: p.config.Balance}
 }
 
 // describe explains in words why m was chosen. It returns "" for plain round robin.
 func (p *pool) describe(s selector, m *member) string {
 	switch {
 	case s.session == m.session:
-		return "the session cookie " + p.cookie + " selects it"
+		return "the session cookie " + p.config.SessionCookie + " selects it"
 	case s.balance == LeastRequests:
 		return fmt.Sprintf("it has the fewest requests in progress for its weight (%d)", m.counts.inFlight.Load())
-	case s.balance == Hash && p.hashHeader != "":
-		return "the hash of the header " + p.hashHeader + " selects it"
+	case s.balance == Hash && p.config.HashHeader != "":
+		return "the hash of the header " + p.config.HashHeader + " selects it"
 	case s.balance == Hash:
 		return "the hash of the client address selects it"
-	case p.balance == Hash:
-		return "it is next in round-robin order, because the request has no " + cmp.Or(p.hashHeader, "client address") + " to hash"
+	case p.config.Balance == Hash:
+		return "it is next in round-robin order, because the request has no " +
+			cmp.Or(p.config.HashHeader, "client address") + " to hash"
 	}
 	return ""
 }

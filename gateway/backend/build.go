@@ -68,7 +68,7 @@ func (b *Backends) newEndpoint(cfg Backend, roots rootPools, before, next shared
 	circuitKey := fmt.Sprintf("%q %q %s", name, cfg.URL.Redacted(), rule)
 	e := &endpoint{
 		config: &cfg, originKey: identity, circuitKey: circuitKey,
-		owner: b, pins: &b.pins, closeAfter: cfg.CloseAfter,
+		owner: b, pins: &b.pins,
 		name: cfg.Name, region: cfg.Region, version: cfg.HTTPVersion, authHeader: cfg.Credentials.Header,
 		authQuery: cfg.Credentials.Query, counts: n, keepsHost: cfg.HostHeader.KeepsClients(cfg.URL),
 		probes:   reuseOrCreate(name, before.probes, next.probes, func() *probeState { return &probeState{} }),
@@ -111,10 +111,8 @@ func (b *Backends) newOrigin(dial dialConfig, cfg Backend, n *counters) *origin 
 		dial.tls.ClientSessionCache = tls.NewLRUClientSessionCache(sessionCacheSize)
 	}
 	o := &origin{
-		config: dial, emptyKeeps: cfg.EmptyKeeps, names: b.options.Names, lookupName: dial.lookupName,
-		services: b.options.Services, service: cfg.Service,
-		allowed: b.options.Allowed, open: b.options.Dial, transport: b.options.Transport,
-		log: b.options.Logger, counts: n, ejections: map[netip.AddrPort]*ejection{}, random: b.options.Random,
+		options: &b.options, config: dial, emptyKeeps: cfg.EmptyKeeps, lookupName: dial.lookupName,
+		service: cfg.Service, counts: n, ejections: map[netip.AddrPort]*ejection{},
 	}
 	o.variant = b.certificateVariants(dial, cfg, n)
 	if cfg.Resolve != "" {
@@ -130,11 +128,7 @@ func (b *Backends) newOrigin(dial dialConfig, cfg Backend, n *counters) *origin 
 // weighted members before those with weight 0, and then by proximity if PreferRegion is
 // set.
 func (b *Backends) newPool(cfg Pool, s *Set, before, next sharedState) *pool {
-	p := &pool{
-		config: cfg, failureStatus: cfg.FailureStatus, cookie: cfg.SessionCookie,
-		sessions: map[string]*member{},
-		balance:  cfg.Balance, hashHeader: cfg.HashHeader, clientOf: b.options.ClientOf,
-	}
+	p := &pool{config: cfg, sessions: map[string]*member{}, clientOf: b.options.ClientOf}
 	weighted := map[int]bool{} // priorities in which some member has a weight
 	for i, m := range cfg.Members {
 		e := s.targets[strings.ToLower(m.Backend)].single

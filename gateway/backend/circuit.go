@@ -18,8 +18,8 @@ type circuit struct {
 	onTransition func(Transition)
 	counts       *counters
 
-	override     atomic.Pointer[Override]
-	breakerInUse atomic.Bool // there is a rule or a forced state; otherwise requests skip the breaker and its lock
+	override     atomic.Pointer[Override] // never nil
+	breakerInUse atomic.Bool              // there is a rule or a forced state; otherwise requests skip the breaker and its lock
 	lastFailure  atomic.Pointer[breaker.Failure]
 
 	unresponsive atomic.Pointer[Unresponsive] // nil unless the most recent attempt got no response
@@ -36,6 +36,7 @@ func newCircuit(name string, rule *breaker.Rule, n *counters, changed func(Trans
 		r = *rule
 	}
 	c.breaker = breaker.New(r)
+	c.override.Store(&Override{})
 	c.breakerInUse.Store(rule != nil)
 	return c
 }
@@ -45,7 +46,7 @@ func newCircuit(name string, rule *breaker.Rule, n *counters, changed func(Trans
 func (c *circuit) disabledFor(now time.Time) time.Duration {
 	o := c.override.Load()
 	switch {
-	case o == nil || !o.Disabled:
+	case !o.Disabled:
 		return 0
 	case o.DisabledUntil.IsZero():
 		return breaker.Never
@@ -115,25 +116,17 @@ func (c *circuit) advance(now time.Time) {
 	c.report(t, changed)
 }
 
-// setOverride replaces the circuit's override. A nil o removes it.
-func (c *circuit) setOverride(o *Override, now time.Time) {
-	var want Override
-	if o != nil {
-		want = *o
-	}
+// setOverride replaces the circuit's override. The zero value removes it.
+func (c *circuit) setOverride(o Override, now time.Time) {
 	c.mu.Lock()
-	before := c.override.Swap(o)
-	var was Override
-	if before != nil {
-		was = *before
-	}
-	if want == was {
+	if o == *c.override.Load() {
 		c.mu.Unlock()
 		return
 	}
+	c.override.Store(new(o))
 	t, changed := c.breaker.Advance(now)
-	u, forced := c.breaker.Force(want.Breaker, want.BreakerUntil, want.Reason, now)
-	c.breakerInUse.Store(c.rule != nil || want.Breaker != breaker.ForceNone)
+	u, forced := c.breaker.Force(o.Breaker, o.BreakerUntil, o.Reason, now)
+	c.breakerInUse.Store(c.rule != nil || o.Breaker != breaker.ForceNone)
 	c.mu.Unlock()
 	c.report(t, changed)
 	c.report(u, forced)

@@ -14,8 +14,8 @@ func TestClockSet(t *testing.T) {
 	for _, by := range []time.Duration{-time.Hour, time.Hour, -20 * 365 * 24 * time.Hour} {
 		names := &steps{now: []netip.Addr{netip.MustParseAddr("192.0.2.1"), netip.MustParseAddr("192.0.2.2")}}
 		o := &origin{
-			names: names, lookupName: "app.example", log: slog.New(slog.DiscardHandler), counts: &counters{},
-			allowed: func(netip.Addr) error { return nil }, ejections: map[netip.AddrPort]*ejection{},
+			options:    &Options{Names: names, Logger: slog.New(slog.DiscardHandler), Allowed: func(netip.Addr) error { return nil }},
+			lookupName: "app.example", counts: &counters{}, ejections: map[netip.AddrPort]*ejection{},
 		}
 		b := newRetryBudget(0)
 		start := time.Now()

@@ -164,8 +164,7 @@ func (e *endpoint) dialAddresses(ctx context.Context, client Client, s selector,
 		if a == nil {
 			return nil, nil, addrs.failure
 		}
-		d := e.origin.dialer(a)
-		d.tls, d.proxyHeader, d.postgres = e.origin.config.tls, header, client.Postgres
+		d := dialer{origin: e.origin, address: a, tls: e.origin.config.tls, proxyHeader: header, postgres: client.Postgres}
 		a.conns.Add(1)
 		// The gateway does not translate protocols, so it offers a TLS backend the one that the client negotiated.
 		if d.tls != nil && client.ALPN != "" {

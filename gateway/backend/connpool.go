@@ -5,8 +5,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"meridian/internal/random"
 )
 
 // connPool holds the connections to one address for one HTTP version. It has a limited
@@ -53,14 +51,14 @@ func closeIdleConnections(t http.RoundTripper) {
 
 // connPools holds the current connection pool of one address for each HTTP version.
 type connPools struct {
-	random    random.Source
 	byVersion [numVersions]atomic.Pointer[connPool]
 	mu        sync.Mutex
 }
 
-// get returns the pool for an HTTP version. It creates a new one if there is none or
-// the current one is no longer usable.
-func (s *connPools) get(v httpVersion, now time.Time, connect func(httpVersion) http.RoundTripper, age time.Duration) *connPool {
+// poolFor returns the pool for an address and an HTTP version. It creates a new one if
+// there is none or the current one is no longer usable.
+func (o *origin) poolFor(a *address, v httpVersion, now time.Time) *connPool {
+	s, age := &a.pools, o.config.timeouts.Age
 	if p := s.byVersion[v].Load(); p != nil && p.usable(now) {
 		return p
 	}
@@ -70,8 +68,8 @@ func (s *connPools) get(v httpVersion, now time.Time, connect func(httpVersion) 
 		s.mu.Unlock()
 		return old
 	}
-	lifetime := age*4/5 + s.random.Duration(age*2/5+1) // age with 20 % jitter
-	p := &connPool{transport: connect(v), expires: now.Add(lifetime)}
+	lifetime := age*4/5 + o.options.Random.Duration(age*2/5+1) // age with 20 % jitter
+	p := &connPool{transport: o.newTransport(a, v), expires: now.Add(lifetime)}
 	s.byVersion[v].Store(p)
 	s.mu.Unlock()
 	if old != nil {

@@ -11,7 +11,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"net/netip"
 	"net/url"
 	"time"
 
@@ -26,32 +25,20 @@ const (
 
 // dialer opens ready-to-use connections to one address.
 type dialer struct {
-	config       dialConfig
-	addr         netip.AddrPort
-	open         func(ctx context.Context, network string, a netip.AddrPort) (net.Conn, error)
+	origin       *origin
+	address      *address
 	proxyHeader  []byte      // PROXY protocol header to send first, or nil
 	tls          *tls.Config // nil if TLS is disabled; includes ALPN for HTTP
 	requiredALPN string      // protocol that ALPN must select; empty accepts any
 
 	postgres bool // send a PostgreSQL SSLRequest before the TLS handshake
-
-	onFailure   func(err error) // called when a connection attempt fails
-	onAbandoned func(time.Time) // called when the caller gives up on a slow attempt
-}
-
-// dialer returns a dialer for the address a.
-func (o *origin) dialer(a *address) *dialer {
-	return &dialer{
-		config: o.config, addr: a.addr, open: o.opener(a), onAbandoned: o.refresh,
-		onFailure: func(err error) { o.recordFailure(a, err, time.Now()) },
-	}
 }
 
 // dial connects within Timeouts.Connect and returns a *ConnectError on failure. The
 // failure counts against the address, even if Call.Timeout expired first, unless the
 // caller cancelled ctx or this machine is at fault.
 func (d *dialer) dial(ctx context.Context) (net.Conn, error) {
-	dialCtx, cancel := context.WithTimeout(ctx, d.config.timeouts.Connect)
+	dialCtx, cancel := context.WithTimeout(ctx, d.origin.config.timeouts.Connect)
 	defer cancel()
 	start := time.Now()
 	c, err := d.connect(dialCtx)
@@ -60,16 +47,16 @@ func (d *dialer) dial(ctx context.Context) (net.Conn, error) {
 	}
 	cancelled := ctx.Err() != nil && !errors.Is(context.Cause(ctx), errCallTimeout)
 	if !cancelled && !isLocalError(err) {
-		d.onFailure(err)
+		d.origin.recordFailure(d.address, err, time.Now())
 	}
 	if now := time.Now(); cancelled && now.Sub(start) >= abandonedAfter {
-		d.onAbandoned(now) // older connections to the address may still work
+		d.origin.refresh(now) // older connections to the address may still work
 	}
-	return nil, &ConnectError{Addr: d.addr, Err: err}
+	return nil, &ConnectError{Addr: d.address.addr, Err: err}
 }
 
 func (d *dialer) connect(ctx context.Context) (net.Conn, error) {
-	c, err := d.open(ctx, d.config.network, d.addr)
+	c, err := d.origin.open(ctx, d.address)
 	if err != nil {
 		return nil, err
 	}
@@ -77,7 +64,7 @@ func (d *dialer) connect(ctx context.Context) (net.Conn, error) {
 	// acknowledges neither data nor keep-alive probes. A backend that merely stops reading
 	// is not affected. For TCP streams, the caller of Dial sets this up.
 	// A backend that stops responding may only be busy, so its requests wait for their own timeout.
-	if t, ok := c.(*net.TCPConn); ok && d.config.kind == Requests {
+	if t, ok := c.(*net.TCPConn); ok && d.origin.config.kind == Requests {
 		_ = t.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: peerTimeout / 2, Interval: peerTimeout / 6, Count: 3})
 		tcp.Watch(t, peerTimeout)
 	}
@@ -93,7 +80,7 @@ func (d *dialer) connect(ctx context.Context) (net.Conn, error) {
 // header, the CONNECT tunnel and the TLS handshake.
 func (d *dialer) prepare(ctx context.Context, c net.Conn) (net.Conn, error) {
 	if d.proxyHeader != nil {
-		if d.config.kind == Datagrams {
+		if d.origin.config.kind == Datagrams {
 			return &proxyHeaderConn{c, d.proxyHeader}, nil
 		}
 		if _, err := c.Write(d.proxyHeader); err != nil {
@@ -103,9 +90,9 @@ func (d *dialer) prepare(ctx context.Context, c net.Conn) (net.Conn, error) {
 	if d.tls == nil {
 		return c, nil
 	}
-	if d.config.proxy != nil {
-		if err := openTunnel(ctx, c, d.config.target, d.config.proxy.User); err != nil {
-			return nil, fmt.Errorf("opening a proxy tunnel to %s: %w", d.config.target, err)
+	if d.origin.config.proxy != nil {
+		if err := openTunnel(ctx, c, d.origin.config.target, d.origin.config.proxy.User); err != nil {
+			return nil, fmt.Errorf("opening a proxy tunnel to %s: %w", d.origin.config.target, err)
 		}
 	}
 	if d.postgres {
@@ -113,7 +100,7 @@ func (d *dialer) prepare(ctx context.Context, c net.Conn) (net.Conn, error) {
 			return nil, err
 		}
 	}
-	if d.config.kind == Requests {
+	if d.origin.config.kind == Requests {
 		c = h1.TLSSocket(c)
 	}
 	t := tls.Client(c, d.tls)

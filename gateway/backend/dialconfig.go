@@ -87,28 +87,22 @@ func (k Kind) String() string { return [...]string{"requests", "connections", "d
 
 // scheme describes a supported URL scheme.
 type scheme struct {
-	name    string
 	kind    Kind
 	network string
 	secure  bool
 	port    uint16 // default port; 0 if the URL must specify one
 }
 
-func schemes() []scheme {
-	return []scheme{
-		{"http", Requests, "tcp", false, 80},
-		{"https", Requests, "tcp", true, 443},
-		{"tcp", Connections, "tcp", false, 0},
-		{"tls", Connections, "tcp", true, 0},
-		{"udp", Datagrams, "udp", false, 0},
-	}
-}
-
 func schemeOf(u *url.URL) (scheme, error) {
-	for _, s := range schemes() {
-		if s.name == u.Scheme {
-			return s, nil
-		}
+	switch u.Scheme {
+	case "http":
+		return scheme{kind: Requests, network: "tcp", port: 80}, nil
+	case "https":
+		return scheme{kind: Requests, network: "tcp", port: 443, secure: true}, nil
+	case "tcp", "tls":
+		return scheme{kind: Connections, network: "tcp", secure: u.Scheme == "tls"}, nil
+	case "udp":
+		return scheme{kind: Datagrams, network: "udp"}, nil
 	}
 	return scheme{}, fmt.Errorf("URL scheme must be http, https, tcp, tls or udp, got %q", u.Scheme)
 }
@@ -137,7 +131,7 @@ func hostPort(u *url.URL) (string, uint16, error) {
 	}
 	s, err := schemeOf(u)
 	if err == nil && s.port == 0 {
-		err = fmt.Errorf("a %s URL must include a port", s.name)
+		err = fmt.Errorf("a %s URL must include a port", u.Scheme)
 	}
 	return host, s.port, err
 }
@@ -147,14 +141,11 @@ func hostPort(u *url.URL) (string, uint16, error) {
 func originKey(b Backend, cfg dialConfig) string {
 	h := sha256.New()
 	fmt.Fprintf(h, "%q %q %d %s %d %t %v %q %t", strings.ToLower(b.Name), cfg.target, cfg.kind, cfg.network, cfg.proxyProtocol, cfg.secure, cfg.timeouts, b.Resolve, b.EmptyKeeps)
-	fmt.Fprintf(h, " lookup %q service %+v", cfg.lookupName, b.Service)
+	fmt.Fprintf(h, " lookup %q service %+v legacy %t", cfg.lookupName, b.Service, b.TLS.AllowLegacy)
 	if b.Proxy != nil {
 		fmt.Fprintf(h, " proxy %q", b.Proxy.String())
 	}
 	fmt.Fprintf(h, " tls %t %t %q %x %q", b.TLS.SkipChain, b.TLS.SkipName, b.TLS.ServerName, b.TLS.Roots, b.TLS.ClientCertificate.ID())
-	if b.TLS.AllowLegacy {
-		fmt.Fprint(h, " legacy")
-	}
 	return hex.EncodeToString(h.Sum(nil))
 }
 

@@ -4,7 +4,6 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
-	"time"
 
 	"meridian/gateway/wire/urlpath"
 )
@@ -32,8 +31,7 @@ type endpoint struct {
 
 	location *location
 
-	owner      *Backends      // nil for a URL that matches no configured backend
-	closeAfter *time.Duration // Backend.CloseAfter
+	owner *Backends // nil for a URL that matches no configured backend
 
 	config                *Backend
 	originKey, circuitKey string // in sharedState

@@ -52,7 +52,7 @@ func (a *attachment) Evicted(now time.Time) string {
 	}
 	pool, planned := a.follow(a.opened.owner.Live())
 	e := a.backend
-	if o := e.circuit.override.Load(); o != nil && o.CloseConnections && e.circuit.disabledFor(now) > 0 {
+	if e.circuit.override.Load().CloseConnections && e.circuit.disabledFor(now) > 0 {
 		return EvictedDisabled
 	}
 	grace, evictable := e.evictionGrace()
@@ -76,8 +76,8 @@ func (a *attachment) Evicted(now time.Time) string {
 // evictionGrace returns how long connections stay open after e has become unavailable. ok
 // is false if they stay open indefinitely.
 func (e *endpoint) evictionGrace() (grace time.Duration, ok bool) {
-	if e.closeAfter != nil {
-		return *e.closeAfter, true
+	if e.config.CloseAfter != nil {
+		return *e.config.CloseAfter, true
 	}
 	return 0, e.origin.config.kind == Datagrams
 }

@@ -1,9 +1,7 @@
 package backend
 
 import (
-	"net"
 	"net/url"
-	"strconv"
 )
 
 // External returns a target for the server of u, for a request that a policy makes itself.
@@ -13,11 +11,7 @@ import (
 // The backend's timeouts and its client certificate apply too, and no API has to use that backend.
 func (s *Set) External(u, proxy *url.URL) *Target {
 	server := &url.URL{Scheme: u.Scheme, Host: u.Host}
-	host, port, err := hostPort(server)
-	if err != nil {
-		return s.owner.invalidTarget(server, err)
-	}
-	known := s.backendForURL(u, net.JoinHostPort(host, strconv.Itoa(int(port))))
+	known := s.backendForURL(u)
 	switch {
 	case known == nil:
 		return s.owner.targetFor(Backend{URL: server, Proxy: proxy})

@@ -60,12 +60,12 @@ func TestURLsAreBounded(t *testing.T) {
 // hour, and that there are at most 512.
 func TestRecordsAreBounded(t *testing.T) {
 	o := &origin{
-		names: &steps{}, lookupName: "app.example", log: slog.New(slog.DiscardHandler), counts: &counters{},
-		allowed: func(netip.Addr) error { return nil }, ejections: map[netip.AddrPort]*ejection{},
+		options:    &Options{Names: &steps{}, Logger: slog.New(slog.DiscardHandler), Allowed: func(netip.Addr) error { return nil }},
+		lookupName: "app.example", counts: &counters{}, ejections: map[netip.AddrPort]*ejection{},
 	}
 	now := time.Unix(1_700_000_000, 0)
 	see := func(list ...netip.Addr) {
-		o.names.(*steps).now = list
+		o.options.Names.(*steps).now = list
 		o.resolve(context.Background(), now)
 		o.expire(now)
 	}

@@ -151,6 +151,14 @@ func gauge(out chan<- prometheus.Metric, d *prometheus.Desc, n float64, labels .
 	out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, n, labels...)
 }
 
+func boolGauge(out chan<- prometheus.Metric, d *prometheus.Desc, set bool, labels ...string) {
+	n := 0.0
+	if set {
+		n = 1
+	}
+	gauge(out, d, n, labels...)
+}
+
 // collectTarget exports the metrics that backends, pools and URLs all have.
 func (c *collector) collectTarget(out chan<- prometheus.Metric, name string, n *counters) {
 	name = strings.ToLower(name)
@@ -175,11 +183,7 @@ func (c *collector) collectBackend(out chan<- prometheus.Metric, e *endpoint) {
 	c.collectAttempts(out, name, e.counts)
 	s := e.status(time.Now())
 	for _, state := range []breaker.State{breaker.Closed, breaker.Open, breaker.HalfOpen, breaker.ForcedOpen, breaker.ForcedClosed} {
-		here := 0.0
-		if state == s.Breaker.State {
-			here = 1
-		}
-		gauge(out, c.state, here, name, state.String())
+		boolGauge(out, c.state, state == s.Breaker.State, name, state.String())
 	}
 	e.counts.mu.Lock()
 	transitions := maps.Clone(e.counts.transitions)
@@ -196,22 +200,14 @@ func (c *collector) collectBackend(out chan<- prometheus.Metric, e *endpoint) {
 	gauge(out, c.ejected, float64(ejected), name)
 	gauge(out, c.addresses, float64(len(s.Addresses)), name)
 	if e.probes.probed.Load() {
-		success := 1.0
-		if e.probes.failing.Load() {
-			success = 0
-		}
-		gauge(out, c.probes, success, name)
+		boolGauge(out, c.probes, !e.probes.failing.Load(), name)
 	}
 }
 
 func (c *collector) collectOutliers(out chan<- prometheus.Metric, t *Target) {
 	for _, m := range t.pool.members {
-		value := 0.0
-		if m.isOutlier() {
-			value = 1
-		}
 		if m.stats != nil {
-			gauge(out, c.outlier, value, strings.ToLower(m.name), strings.ToLower(t.name))
+			boolGauge(out, c.outlier, m.isOutlier(), strings.ToLower(m.name), strings.ToLower(t.name))
 		}
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net"
-	"net/netip"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -33,32 +32,30 @@ func (o *origin) hasMovedFrom(ctx context.Context, a *address) bool {
 	return a.removed.Load() && len(o.current.Load().all) > 0
 }
 
-// opener returns the function that connects to a. It gives up if that is slow and the origin has moved.
-func (o *origin) opener(a *address) func(context.Context, string, netip.AddrPort) (net.Conn, error) {
+// open opens a socket to a. It gives up if that is slow and the origin has moved.
+func (o *origin) open(ctx context.Context, a *address) (net.Conn, error) {
 	if !o.canMove() {
-		return o.open
+		return o.options.Dial(ctx, o.config.network, a.addr)
 	}
-	return func(ctx context.Context, network string, to netip.AddrPort) (net.Conn, error) {
-		if a.stalls.abandoned.Load() {
-			return nil, errMoved
-		}
-		ctx, cancel := context.WithCancelCause(ctx)
-		defer cancel(nil)
-		defer time.AfterFunc(stallCheckInterval, func() {
-			for ctx.Err() == nil && !o.hasMovedFrom(ctx, a) {
-				backoff.Sleep(ctx.Done(), stallCheckInterval)
-			}
-			cancel(errMoved)
-		}).Stop()
-		c, err := o.open(ctx, network, to)
-		if err != nil && errors.Is(context.Cause(ctx), errMoved) {
-			return nil, errMoved
-		}
-		if t, ok := c.(*net.TCPConn); ok && o.config.kind == Requests {
-			a.stalls.add(t)
-		}
-		return c, err
+	if a.stalls.abandoned.Load() {
+		return nil, errMoved
 	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	defer time.AfterFunc(stallCheckInterval, func() {
+		for ctx.Err() == nil && !o.hasMovedFrom(ctx, a) {
+			backoff.Sleep(ctx.Done(), stallCheckInterval)
+		}
+		cancel(errMoved)
+	}).Stop()
+	c, err := o.options.Dial(ctx, o.config.network, a.addr)
+	if err != nil && errors.Is(context.Cause(ctx), errMoved) {
+		return nil, errMoved
+	}
+	if t, ok := c.(*net.TCPConn); ok && o.config.kind == Requests {
+		a.stalls.add(t)
+	}
+	return c, err
 }
 
 // stallWatch checks the open connections to an address while requests wait for it and none completes.

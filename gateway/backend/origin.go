@@ -5,9 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
-	"net"
-	"net/http"
 	"net/netip"
 	"slices"
 	"sync"
@@ -36,17 +33,11 @@ type origin struct {
 	variant   func(*mtls.Certificate) *origin // returns the same origin with another client certificate
 	variantOf string                          // lower-case name of the backend if this origin is such a variant
 
+	options    *Options
 	config     dialConfig
-	open       func(ctx context.Context, network string, a netip.AddrPort) (net.Conn, error)
-	transport  func(TransportOptions) http.RoundTripper
-	emptyKeeps bool // Backend.EmptyKeeps
-	names      Names
-	lookupName string // name to pass to Names; empty if the host is an IP address
-	services   Services
-	service    Service // if set, the addresses come from services instead of names
-	allowed    func(netip.Addr) error
-	log        *slog.Logger
-	random     random.Source
+	emptyKeeps bool    // Backend.EmptyKeeps
+	lookupName string  // name to pass to Names; empty if the host is an IP address
+	service    Service // if set, the addresses come from Services instead of Names
 	counts     *counters
 
 	current     atomic.Pointer[addressList]
@@ -127,7 +118,7 @@ func (o *origin) resolve(ctx context.Context, now time.Time) *addressList {
 	r := o.current.Load()
 	if o.service.Name != "" {
 		if r == nil {
-			o.services.Wait(ctx, o.service)
+			o.options.Services.Wait(ctx, o.service)
 		}
 		return o.followPods(now)
 	}
@@ -137,7 +128,7 @@ func (o *origin) resolve(ctx context.Context, now time.Time) *addressList {
 		}
 		return r
 	}
-	found, err := o.names.Addresses(ctx, o.lookupName)
+	found, err := o.options.Names.Addresses(ctx, o.lookupName)
 	r = o.current.Load()
 	if err == nil && r != nil && slices.Equal(r.resolved, found) {
 		return r
@@ -205,7 +196,7 @@ func (o *origin) allowedAddresses(found []netip.AddrPort) (out []netip.AddrPort,
 		limit = MaxPods
 	}
 	for _, a := range found {
-		if err := o.allowed(a.Addr()); err != nil {
+		if err := o.options.Allowed(a.Addr()); err != nil {
 			reason = fmt.Sprintf("%v is refused: %v", a.Addr(), err)
 			continue
 		}
@@ -231,7 +222,7 @@ func (o *origin) addressFor(before *addressList, at netip.AddrPort, now time.Tim
 		o.ejections[at] = record
 	}
 	record.removedAt = time.Time{}
-	return &address{addr: at, since: now, ejection: record, pools: connPools{random: o.random}}
+	return &address{addr: at, since: now, ejection: record}
 }
 
 // next picks the next address to try, or returns nil if all have been tried.
@@ -315,12 +306,12 @@ func (o *origin) recordFailure(a *address, err error, now time.Time) {
 	a.ejection.lastError, a.ejection.lastErrorAt = err.Error(), now
 	eject := !a.ejection.active(now) && o.canEject(now)
 	if eject {
-		a.ejection.start(now, o.random)
+		a.ejection.start(now, o.options.Random)
 	}
 	o.mu.Unlock()
 	if eject {
 		o.counts.ejections.Add(1)
-		o.log.Warn("backend address ejected", "host", o.config.host, "address", a.addr.String(), "error", err)
+		o.options.Logger.Warn("backend address ejected", "host", o.config.host, "address", a.addr.String(), "error", err)
 	}
 	o.refresh(now)
 }
@@ -357,7 +348,7 @@ func (o *origin) refresh(now time.Time) {
 	if !o.earlyLookup.CompareAndSwap(last, next) {
 		return
 	}
-	next.done = o.names.Refresh(o.lookupName)
+	next.done = o.options.Names.Refresh(o.lookupName)
 	close(next.started)
 	o.nextResolve.Store(nil)
 }
@@ -368,7 +359,13 @@ func (o *origin) refresh(now time.Time) {
 func (o *origin) awaitNewAddresses(ctx context.Context, before *addressList) *addressList {
 	if e := o.earlyLookup.Load(); e != nil {
 		<-e.started
-		e.wait(ctx)
+		if e.done != nil {
+			select {
+			case <-e.done:
+			case <-time.After(refreshWait):
+			case <-ctx.Done():
+			}
+		}
 	}
 	r := o.current.Load()
 	if r == before {
@@ -378,18 +375,6 @@ func (o *origin) awaitNewAddresses(ctx context.Context, before *addressList) *ad
 		return nil
 	}
 	return r
-}
-
-// wait waits for the lookup to finish, for at most refreshWait.
-func (e *earlyLookup) wait(ctx context.Context) {
-	if e.done == nil {
-		return
-	}
-	select {
-	case <-e.done:
-	case <-time.After(refreshWait):
-	case <-ctx.Done():
-	}
 }
 
 const (

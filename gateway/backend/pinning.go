@@ -82,7 +82,7 @@ func (it *addressIterator) nextPreferring(pinned *address, o *origin, now time.T
 func (x *callState) connsFor(e *endpoint, a *address, v httpVersion, now time.Time) *connPool {
 	o := e.origin
 	if !x.private {
-		return a.pools.get(v, now, func(v httpVersion) http.RoundTripper { return o.newTransport(a, v) }, o.config.timeouts.Age)
+		return o.poolFor(a, v, now)
 	}
 	if x.record != nil && x.record.Client.Conn != (record.ConnID{}) {
 		x.record.Pinned = true

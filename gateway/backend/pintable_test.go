@@ -20,7 +20,7 @@ func (c *closeCounter) CloseIdleConnections() { c.closes++ }
 func TestPinsAreBounded(t *testing.T) {
 	table := newPinTable()
 	transport, now := &closeCounter{}, time.Now()
-	e := &endpoint{origin: &origin{config: dialConfig{timeouts: Timeouts{Idle: time.Minute}}, transport: func(TransportOptions) http.RoundTripper { return transport }}}
+	e := &endpoint{origin: &origin{config: dialConfig{timeouts: Timeouts{Idle: time.Minute}}, options: &Options{Transport: func(TransportOptions) http.RoundTripper { return transport }}}}
 	a, other := &address{}, &address{}
 	client := func(conn, port int) record.Client {
 		return record.Client{Conn: record.ConnID{Number: uint64(conn)}, Addr: netip.AddrPortFrom(netip.IPv6Loopback(), uint16(port))}

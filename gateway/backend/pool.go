@@ -13,16 +13,12 @@ import (
 // pool picks a member for each attempt. It is immutable, apart from the cursors and
 // circuits that it points to.
 type pool struct {
-	config        Pool
-	members       []*member // sorted by group
-	groups        []*group
-	distant       uint64 // see distantMembers
-	failureStatus int
-	cookie        string
-	sessions      map[string]*member // by session cookie value
-	balance       Balance
-	hashHeader    string
-	clientOf      func(context.Context) netip.Addr
+	config   Pool
+	members  []*member // sorted by group
+	groups   []*group
+	distant  uint64             // see distantMembers
+	sessions map[string]*member // by session cookie value
+	clientOf func(context.Context) netip.Addr
 }
 
 // member is a backend in a pool.

@@ -150,7 +150,7 @@ func (s *secondAttempt) run() {
 	defer close(s.done)
 	defer func() {
 		if v := recover(); v != nil {
-			panics.Log(f.endpoint.origin.log, "second attempt panicked", v)
+			panics.Log(f.endpoint.origin.options.Logger, "second attempt panicked", v)
 		}
 	}()
 	limit := time.AfterFunc(2*f.repeater.StallAfter(), s.cancel) // the client may be waiting for an error

@@ -40,7 +40,7 @@ type Services interface {
 // them. It checks again after each update, in case it has overwritten a newer one.
 func (o *origin) followPods(now time.Time) *addressList {
 	for {
-		r, pods := o.current.Load(), o.services.Pods(o.service)
+		r, pods := o.current.Load(), o.options.Services.Pods(o.service)
 		if pods == nil || r != nil && r.pods == pods {
 			return r
 		}

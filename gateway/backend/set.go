@@ -80,8 +80,8 @@ func (s *Set) Breakers(now time.Time) []breaker.Entry {
 		if one.Normal() {
 			continue
 		}
-		if o := e.circuit.override.Load(); one.Disabled && one.State == breaker.Closed && o != nil {
-			one.Until = o.DisabledUntil
+		if one.Disabled && one.State == breaker.Closed {
+			one.Until = e.circuit.override.Load().DisabledUntil
 		}
 		out = append(out, one)
 	}

@@ -39,11 +39,10 @@ func (b *Backends) sweep(ctx context.Context) {
 // sweepOnce runs one round of maintenance.
 func (b *Backends) sweepOnce(ctx context.Context) {
 	now := time.Now()
-	circuits, origins := b.circuitsAndOrigins()
-	for _, c := range circuits {
-		c.advance(now)
+	for _, e := range b.Live().endpoints {
+		e.circuit.advance(now)
 	}
-	for _, o := range origins {
+	for _, o := range b.origins() {
 		b.maintain(ctx, o, now)
 	}
 	b.pins.expire(now)
@@ -65,8 +64,7 @@ func (b *Backends) Renew() {
 // of all Services.
 func (b *Backends) renew(ctx context.Context) {
 	now := time.Now()
-	_, origins := b.circuitsAndOrigins()
-	for _, o := range origins {
+	for _, o := range b.origins() {
 		if o.service.Name != "" {
 			o.followPods(now)
 		} else if o.current.Load() != nil {
@@ -95,10 +93,11 @@ func (b *Backends) maintain(ctx context.Context, o *origin, now time.Time) {
 }
 
 // expire removes the ejection records of addresses that disappeared long ago, and
-// retires expired connection pools.
+// retires expired connection pools. The origin must have been resolved.
 func (o *origin) expire(now time.Time) {
 	o.mu.Lock()
-	if r := o.current.Load(); r == nil || len(o.ejections) != len(r.all) { // each current address has a record
+	r := o.current.Load()
+	if len(o.ejections) != len(r.all) { // each current address has a record
 		maps.DeleteFunc(o.ejections, func(_ netip.AddrPort, record *ejection) bool {
 			return !record.removedAt.IsZero() && now.Sub(record.removedAt) >= ejectionRetention
 		})
@@ -106,10 +105,8 @@ func (o *origin) expire(now time.Time) {
 	for len(o.ejections) > maxEjectionRecords && o.forgetOldest() {
 	}
 	o.mu.Unlock()
-	if r := o.current.Load(); r != nil {
-		for _, a := range r.all {
-			a.pools.expire(now)
-		}
+	for _, a := range r.all {
+		a.pools.expire(now)
 	}
 }
 

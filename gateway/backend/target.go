@@ -253,7 +253,7 @@ func (t *Target) rejectCall(s selector, now time.Time) error {
 			e.Status = rule.FailureStatus
 		}
 	} else {
-		e.Status = t.pool.failureStatus
+		e.Status = t.pool.config.FailureStatus
 		for _, m := range t.pool.members {
 			e.addSkipped(m.endpoint, s.whyDenied(m.bit), now)
 		}

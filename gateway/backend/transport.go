@@ -111,7 +111,7 @@ func NewTransport(o TransportOptions) *http.Transport {
 
 // newTransport returns the HTTP client for the address a and the HTTP version v.
 func (o *origin) newTransport(a *address, v httpVersion) http.RoundTripper {
-	d, grpc := o.dialer(a), v != v.base()
+	d, grpc := &dialer{origin: o, address: a}, v != v.base()
 	v = v.base()
 	options := TransportOptions{
 		Dial: d.dial, Secure: o.config.secure, HTTP1: v != http2, HTTP2: v != http1, GRPC: grpc,
@@ -134,9 +134,9 @@ func (o *origin) newTransport(a *address, v httpVersion) http.RoundTripper {
 		options.Proxy = o.config.proxy
 	}
 	if grpc {
-		return &grpcTransport{RoundTripper: o.transport(options)}
+		return &grpcTransport{RoundTripper: o.options.Transport(options)}
 	}
-	return o.transport(options)
+	return o.options.Transport(options)
 }
 
 // maxDials limits the connections that are opened for one request. More than one may be

@@ -171,19 +171,15 @@ func (r Rule) Validate() error {
 		errs = append(errs, checkRange("failure status", r.FailureStatus, 100, 599))
 	}
 	for _, s := range r.Statuses {
-		errs = append(errs, s.validate())
+		if s.Min < 200 || s.Max > 599 || s.Min > s.Max {
+			errs = append(errs,
+				fmt.Errorf("status range %d to %d must be within 200 to 599, with the lower status first", s.Min, s.Max))
+		}
 	}
 	if r.HalfOpen != nil {
 		errs = append(errs, r.HalfOpen.validate())
 	}
 	return errors.Join(errs...)
-}
-
-func (s Range) validate() error {
-	if s.Min < 200 || s.Max > 599 || s.Min > s.Max {
-		return fmt.Errorf("status range %d to %d must be within 200 to 599, with the lower status first", s.Min, s.Max)
-	}
-	return nil
 }
 
 func (h Recovery) validate() error {

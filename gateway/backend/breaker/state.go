@@ -19,17 +19,7 @@ const (
 
 // String returns closed, open, halfOpen, forcedOpen or forcedClosed.
 func (s State) String() string {
-	switch s {
-	case Open:
-		return "open"
-	case HalfOpen:
-		return "halfOpen"
-	case ForcedOpen:
-		return "forcedOpen"
-	case ForcedClosed:
-		return "forcedClosed"
-	}
-	return "closed"
+	return [...]string{"closed", "open", "halfOpen", "forcedOpen", "forcedClosed"}[s]
 }
 
 // Forced is an operator's override of a breaker's state.
