@@ -104,7 +104,7 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 	for location, n := range now.RelayedTo {
 		counter(c.relayed, n, string(location))
 	}
-	for why, n := range c.live.relayReasons.snapshot() {
+	for why, n := range snapshotOf(&c.live.relayReasons) {
 		counter(c.reasons, n, why)
 	}
 	for code := range grpcwire.NumCodes {

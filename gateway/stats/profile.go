@@ -2,7 +2,6 @@ package stats
 
 import (
 	"net/netip"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -24,21 +23,15 @@ type Profile struct {
 	clients                 clientStats
 	served, relayed, errors atomic.Uint64
 	latency                 atomicHistogram
-	late                    LateTracker                         // has a single period
-	results                 sync.Map                            // maps routing.LocationName to *Results
+	late                    LateTracker // has a single period
+	results                 lazyMap[routing.LocationName, Results]
 	apis                    atomic.Pointer[map[string]*Results] // see CountAPIs
 	prefixes                prefixSet
 	marked                  atomic.Pointer[time.Time] // see MarkOpen
 }
 
 // Profile returns the counters of a profile, and creates them if necessary.
-func (s *Recorder) Profile(name routing.ProfileName) *Profile {
-	entry, known := s.profiles.Load(name)
-	if !known {
-		entry, _ = s.profiles.LoadOrStore(name, &Profile{})
-	}
-	return entry.(*Profile)
-}
+func (s *Recorder) Profile(name routing.ProfileName) *Profile { return s.profiles.get(name) }
 
 // ArrivedLate counts a request that arrived after the profile was disabled here.
 func (p *Profile) ArrivedLate(since time.Time, client netip.Addr, at time.Time) {
@@ -66,11 +59,10 @@ func (p *Profile) Count(r *Request) {
 
 // ProfileCounts returns the counters of a profile. Latency and Late are set only if detailed is true.
 func (s *Recorder) ProfileCounts(name routing.ProfileName, detailed bool) ProfileCounts {
-	entry, known := s.profiles.Load(name)
-	if !known {
+	p := s.profiles.find(name)
+	if p == nil {
 		return ProfileCounts{}
 	}
-	p := entry.(*Profile)
 	out := ProfileCounts{Errors: p.errors.Load(), Served: p.served.Load(), Relayed: p.relayed.Load(), ClientCounts: p.clients.snapshot()}
 	if detailed {
 		out.Latency, out.Late = p.latency.snapshot(), p.late.snapshot()

@@ -46,10 +46,10 @@ type Recorder struct {
 
 	outcomes      map[Outcome]*outcomeStats // the map itself is never modified
 	clients       clientStats
-	profiles      sync.Map // maps routing.ProfileName to *Profile
-	relayed       counterMap[routing.LocationName]
-	relayReasons  counterMap[string]
-	refused       counterMap[string]
+	profiles      lazyMap[routing.ProfileName, Profile]
+	relayed       lazyMap[routing.LocationName, atomic.Uint64]
+	relayReasons  lazyMap[string, atomic.Uint64]
+	refused       lazyMap[string, atomic.Uint64]
 	apis          apiSeries
 	tunnelsOpened atomic.Uint64
 }
@@ -95,8 +95,8 @@ func New() *Recorder {
 
 // Relayed counts a request that another location has accepted.
 func (s *Recorder) Relayed(to routing.LocationName, reason string) {
-	s.relayed.add(to)
-	s.relayReasons.add(reason)
+	s.relayed.get(to).Add(1)
+	s.relayReasons.get(reason).Add(1)
 }
 
 // OpenTunnel counts a new tunnel or relayed stream.
@@ -120,7 +120,7 @@ func (s *Recorder) Count(r *Request) {
 		o.latency.observe(r.Took)
 	}
 	if r.Outcome == OutcomeRefused {
-		s.refused.add(r.Reason)
+		s.refused.get(r.Reason).Add(1)
 	}
 	if r.Outcome.IsTraffic() {
 		s.apis.get(seriesKey{r.Location, r.API}).count(r)
@@ -131,7 +131,7 @@ func (s *Recorder) Count(r *Request) {
 // Counts returns a snapshot of the counters. Gateway.Counts adds those that other packages keep.
 func (s *Recorder) Counts() Counts {
 	c := Counts{
-		Outcomes: map[Outcome]OutcomeCounts{}, RelayedTo: s.relayed.snapshot(), Refused: s.refused.snapshot(),
+		Outcomes: map[Outcome]OutcomeCounts{}, RelayedTo: snapshotOf(&s.relayed), Refused: snapshotOf(&s.refused),
 		LateTotal: s.Late.total.Load(), Late: s.Late.snapshot(), Clients: s.clients.snapshot(),
 		Tunnels: s.Tunnels.Load(), TunnelsEver: s.tunnelsOpened.Load(), RelayedStreams: s.RelayedStreams.Load(),
 		Panics: s.Panics.Load(), InFlightForPeers: s.ForPeers.Load(),
@@ -147,23 +147,33 @@ func (s *Recorder) Counts() Counts {
 	return c
 }
 
-// counterMap is a set of counters for a small, bounded set of keys. The zero value is
-// ready to use.
-type counterMap[K comparable] struct{ m sync.Map } // maps K to *atomic.Uint64
+// lazyMap is a concurrent map that creates its values on first use. It is meant for a small, bounded set of keys.
+// The zero value is ready to use.
+type lazyMap[K comparable, V any] struct{ m sync.Map }
 
-func (t *counterMap[K]) add(k K) {
-	n, ok := t.m.Load(k)
-	if !ok {
-		n, _ = t.m.LoadOrStore(k, new(atomic.Uint64))
-	}
-	n.(*atomic.Uint64).Add(1)
+// find returns nil if k has not been used.
+func (t *lazyMap[K, V]) find(k K) *V {
+	entry, _ := t.m.Load(k)
+	v, _ := entry.(*V)
+	return v
 }
 
-func (t *counterMap[K]) snapshot() map[K]uint64 {
+func (t *lazyMap[K, V]) get(k K) *V {
+	if v := t.find(k); v != nil {
+		return v
+	}
+	entry, _ := t.m.LoadOrStore(k, new(V))
+	return entry.(*V)
+}
+
+func (t *lazyMap[K, V]) all(yield func(K, *V) bool) {
+	t.m.Range(func(k, v any) bool { return yield(k.(K), v.(*V)) })
+}
+
+func snapshotOf[K comparable](counters *lazyMap[K, atomic.Uint64]) map[K]uint64 {
 	out := map[K]uint64{}
-	t.m.Range(func(k, n any) bool {
-		out[k.(K)] = n.(*atomic.Uint64).Load()
-		return true
-	})
+	for k, n := range counters.all {
+		out[k] = n.Load()
+	}
 	return out
 }

@@ -102,23 +102,15 @@ func (r *Results) TakeClients() uint64 { return r.clients.Swap(0) }
 // gateway that received it from its peer, so the sum over all gateways has each request once.
 func (s *Recorder) Results(name routing.ProfileName) iter.Seq2[routing.LocationName, *Results] {
 	return func(yield func(routing.LocationName, *Results) bool) {
-		if p, known := s.profiles.Load(name); known {
-			p.(*Profile).results.Range(func(at, r any) bool { return yield(at.(routing.LocationName), r.(*Results)) })
+		if p := s.profiles.find(name); p != nil {
+			p.results.all(yield)
 		}
 	}
 }
 
-func (p *Profile) resultsIn(at routing.LocationName) *Results {
-	r, known := p.results.Load(at)
-	if !known {
-		r, _ = p.results.LoadOrStore(at, &Results{})
-	}
-	return r.(*Results)
-}
-
 // HandshakeFailed counts a TLS handshake that failed at a gateway in a location.
 func (p *Profile) HandshakeFailed(at routing.LocationName) {
-	p.resultsIn(at).bad[outlier.NotConfined].rejected.Add(1)
+	p.results.get(at).bad[outlier.NotConfined].rejected.Add(1)
 }
 
 // CountResult counts the result of a finished request, which may have come from a peer.
@@ -130,13 +122,13 @@ func (p *Profile) CountResult(r *Request, path string, client netip.Addr) {
 		p.countIn(api, r, path, client)
 	}
 	if r.Outcome != OutcomeRelayed {
-		p.countIn(p.resultsIn(r.HandledIn), r, path, client)
+		p.countIn(p.results.get(r.HandledIn), r, path, client)
 	}
 }
 
 // CountRescued counts a failed attempt whose client got the response to a second one. status may be 0.
 func (p *Profile) CountRescued(at routing.LocationName, api string, status int) {
-	for _, in := range []*Results{p.resultsIn(at), p.API(api)} {
+	for _, in := range []*Results{p.results.get(at), p.API(api)} {
 		if in != nil {
 			in.rescued.Add(1)
 			in.lastError.Store(int64(status))

@@ -25,7 +25,7 @@ func TestTrialBlamesOneURLButNotOneClient(t *testing.T) {
 	p := &Profile{}
 	p.CountResult(classified(Request{Status: 500, Failed: true, Confined: outlier.OneURL}), "/", netip.Addr{})
 	p.CountResult(classified(Request{Status: 429, Limited: true, Confined: outlier.OneClient}), "/", netip.Addr{})
-	if got := p.resultsIn(""); got.TrialCounts() != (success.Counts{Failed: 1}) || got.Details() != (Details{OneClient: 1, LastError: 500}) {
+	if got := p.results.get(""); got.TrialCounts() != (success.Counts{Failed: 1}) || got.Details() != (Details{OneClient: 1, LastError: 500}) {
 		t.Errorf("got %+v and %+v, want only the failure", got.TrialCounts(), got.Details())
 	}
 }
@@ -36,7 +36,7 @@ func TestMissingPageAmongTitles(t *testing.T) {
 		p.CountResult(classified(Request{Status: 200}), fmt.Sprintf("/title-%c%c", 'a'+i/26, 'a'+i%26), netip.Addr{})
 	}
 	p.CountResult(classified(Request{Status: 404}), "/another-title", netip.Addr{})
-	if got := p.resultsIn("").Counts(); got.Rejected != 1 {
+	if got := p.results.get("").Counts(); got.Rejected != 1 {
 		t.Errorf("got %+v, want a rejection", got)
 	}
 }
@@ -71,7 +71,7 @@ func TestResults(t *testing.T) {
 		p.CountResult(&Request{Status: 200, HandledIn: "elsewhere"}, "/v1/orders", netip.Addr{})
 		p.MarkOpen(time.Now())
 		p.CountResult(classified(tt.request), tt.path, netip.Addr{})
-		if got := p.resultsIn(""); got.Counts() != tt.want || got.FreshCounts() != tt.fresh {
+		if got := p.results.get(""); got.Counts() != tt.want || got.FreshCounts() != tt.fresh {
 			t.Errorf("%s: got %+v and %+v, want %+v and %+v", name, got.Counts(), got.FreshCounts(), tt.want, tt.fresh)
 		}
 	}
