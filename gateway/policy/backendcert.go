@@ -119,17 +119,14 @@ type suppliedCertificate struct {
 }
 
 func (o *suppliedCertificate) run(_ context.Context, r *run) error {
-	data, password := []byte(o.body.literal), ""
+	data := []byte(o.body.literal)
 	if o.body.program != nil {
 		var err error
 		if data, err = o.body.program.Body(&r.x.Context); err != nil { // not recorded in the trace
 			return err
 		}
 	}
-	if o.password != nil {
-		password = o.password.unseen(r)
-	}
-	cert, err := o.decode(data, password)
+	cert, err := o.decode(data, o.password.unseen(r))
 	if err != nil {
 		return &valueError{"body cannot be used: " + err.Error()}
 	}

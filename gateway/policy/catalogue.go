@@ -2,8 +2,6 @@ package policy
 
 import (
 	"context"
-	"slices"
-	"strings"
 )
 
 // kind describes one element of the catalogue: where it is allowed, what it may
@@ -50,49 +48,38 @@ func catalogue() []kind {
 	}
 }
 
-// substitute suggests an alternative to API Management elements that are not supported.
-type substitute struct{ elements, instead string }
-
-// substituteFor returns the alternative to an unsupported element. It returns false if
-// API Management has no such element either.
-func substituteFor(element string) (string, bool) {
-	for _, row := range substitutes() {
-		if slices.Contains(strings.Fields(row.elements), element) {
-			return row.instead, true
-		}
+// substituteFor returns the alternative to an element of API Management that is not supported. It returns ""
+// if API Management has no such element either.
+func substituteFor(element string) string {
+	switch element {
+	case "get-authorization-context":
+		return "the gateway has no credential manager; obtain the token with <authentication-managed-identity> or <send-request>"
+	case "cross-domain", "jsonp":
+		return "remove it; current browsers do not need it"
+	case "llm-content-safety":
+		return "the gateway does not moderate prompts; use the content filter of the model's provider"
+	case "invoke-request":
+		return "use <send-request>, followed by <return-response>"
+	case "llm-semantic-cache-lookup", "llm-semantic-cache-store", "azure-openai-semantic-cache-lookup",
+		"azure-openai-semantic-cache-store", "set-edge-cache":
+		return "the gateway caches responses only by their exact key; use <http-cache>, <cache-lookup> or <cache-lookup-value>"
+	case "proxy":
+		return "set proxy on the backend in the service document instead"
+	case "trace-metric":
+		return "use <emit-metric> instead"
+	case "publish-event", "publish-to-dapr", "invoke-dapr-binding",
+		"publish-to-service-bus", "send-service-bus-message":
+		return "a policy cannot publish messages; publish them from the backend"
+	case "http-data-source", "sql-data-source", "cosmosdb-data-source",
+		"set-graphql-resolver", "validate-graphql-request":
+		return "the gateway does not resolve GraphQL queries; forward them to a backend"
+	case "redirect-content-urls":
+		return "use <find-and-replace> in <outbound>"
+	case "json-to-xml", "xml-to-json", "xsl-transform":
+		return `convert the body with <set-body template="liquid">`
+	case "validate-content", "validate-headers", "validate-parameters",
+		"validate-odata-request", "validate-status-code":
+		return "the gateway does not validate against schemas; check the values you need with <choose>, and reject the request with <return-response>"
 	}
-	return "", false
-}
-
-// substitutes returns all elements of API Management that are not supported.
-func substitutes() []substitute {
-	return []substitute{
-		{"get-authorization-context", "the gateway has no credential manager; obtain the token with <authentication-managed-identity> or <send-request>"},
-		{"cross-domain jsonp", "remove it; current browsers do not need it"},
-		{"llm-content-safety", "the gateway does not moderate prompts; use the content filter of the model's provider"},
-		{
-			"invoke-request",
-			"use <send-request>, followed by <return-response>",
-		},
-		{
-			"llm-semantic-cache-lookup llm-semantic-cache-store azure-openai-semantic-cache-lookup azure-openai-semantic-cache-store set-edge-cache",
-			"the gateway caches responses only by their exact key; use <http-cache>, <cache-lookup> or <cache-lookup-value>",
-		},
-		{"proxy", "set proxy on the backend in the service document instead"},
-		{"trace-metric", "use <emit-metric> instead"},
-		{
-			"publish-event publish-to-dapr invoke-dapr-binding publish-to-service-bus send-service-bus-message",
-			"a policy cannot publish messages; publish them from the backend",
-		},
-		{
-			"http-data-source sql-data-source cosmosdb-data-source set-graphql-resolver validate-graphql-request",
-			"the gateway does not resolve GraphQL queries; forward them to a backend",
-		},
-		{"redirect-content-urls", "use <find-and-replace> in <outbound>"},
-		{"json-to-xml xml-to-json xsl-transform", `convert the body with <set-body template="liquid">`},
-		{
-			"validate-content validate-headers validate-parameters validate-odata-request validate-status-code",
-			"the gateway does not validate against schemas; check the values you need with <choose>, and reject the request with <return-response>",
-		},
-	}
+	return ""
 }

@@ -3,7 +3,6 @@ package policy
 import (
 	"context"
 	"fmt"
-	"math"
 	"net/http"
 	"slices"
 	"strings"
@@ -59,9 +58,6 @@ func newFindings() findings {
 }
 
 func newCompiler(o Options, s Scope, r *report) *compiler {
-	if o.Library == nil {
-		o.Library = NewLibrary(math.MaxInt64)
-	}
 	return &compiler{findings: newFindings(), o: &o, report: r, kinds: catalogue(), scope: s}
 }
 
@@ -166,7 +162,7 @@ func (c *compiler) kind(e *element) *kind {
 	if k := c.row(e.name); k != nil {
 		return k
 	}
-	if use, is := substituteFor(e.name); is {
+	if use := substituteFor(e.name); use != "" {
 		c.refuse(e.src, e.at, "<%s> is not supported: %s", e.name, use)
 		return nil
 	}

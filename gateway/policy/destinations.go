@@ -76,10 +76,7 @@ type analysis struct {
 
 // part follows the current section of the document at a level.
 func (a *analysis) part(level int, s *flowState) *flowState {
-	for level >= 0 && a.p.levels[level].parts[a.section].inherits {
-		level--
-	}
-	if level < 0 {
+	if level = a.p.definingLevel(a.section, level); level < 0 {
 		if a.section == backend && s != nil {
 			return forwardFlow(a, s)
 		}

@@ -1,7 +1,6 @@
 package policy
 
 import (
-	"cmp"
 	"context"
 	"strings"
 
@@ -27,11 +26,10 @@ func compileEventHub(c *compiler, e *element, t terms) runner {
 	if !t["logger-id"].hasSecret() {
 		c.depend(t["logger-id"], Dependency{Kind: NeedsLogger, Name: logger})
 	}
-	id, key := cmp.Or(t["partition-id"], &term{}), cmp.Or(t["partition-key"], &term{})
 	return func(_ context.Context, r *run) error {
 		event := eventlog.Event{
 			Time: r.now(), Logger: logger, Region: r.x.Deployment.Region, API: r.x.API.ID, RequestID: r.x.RequestID,
-			PartitionID: id.text(r), PartitionKey: key.text(r),
+			PartitionID: t["partition-id"].text(r), PartitionKey: t["partition-key"].text(r),
 		}
 		if err := performed(func() error { event.Message = message.text(r); return nil }); r.excuses(r.step, err) {
 			event.Message = "The message could not be evaluated, because the body is partial or cannot be decoded."

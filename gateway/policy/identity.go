@@ -46,10 +46,7 @@ func compileManagedIdentity(c *compiler, _ *element, t terms) runner {
 	c.referToIdentity(client, resource)
 	c.flow = outputFlow(t["output-token-variable-name"])
 	return func(ctx context.Context, r *run) error {
-		clientID, audience := "", strings.TrimSpace(resource.name(r))
-		if client != nil {
-			clientID = strings.TrimSpace(client.text(r))
-		}
+		audience, clientID := strings.TrimSpace(resource.name(r)), strings.TrimSpace(client.text(r))
 		token, err := r.accessToken(ctx, clientID, audience)
 		if err != nil {
 			if ctx.Err() != nil || !t["ignore-error"].isTrue(r, false) {

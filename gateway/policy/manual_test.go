@@ -44,7 +44,7 @@ func TestManual(t *testing.T) {
 		delete(rows, k.name)
 	}
 	for _, name := range manualNames(missing) {
-		if _, is := substituteFor(name); !is && !strings.HasSuffix(name, "*") {
+		if substituteFor(name) == "" && !strings.HasSuffix(name, "*") {
 			t.Errorf("%s: got it among what is not supported; want one of API Management's elements", name)
 		}
 	}

@@ -65,10 +65,7 @@ func compileStatus(c *compiler, _ *element, t terms) runner {
 	}
 	return func(_ context.Context, r *run) error {
 		code := t["code"].number(r, http.StatusOK)
-		reason := http.StatusText(code)
-		if t["reason"] != nil {
-			reason = cmp.Or(t["reason"].text(r), reason)
-		}
+		reason := cmp.Or(t["reason"].text(r), http.StatusText(code))
 		resp := cmp.Or(r.into, r.x.Response)
 		if resp == nil {
 			return r.did("there is no response to set the status of")

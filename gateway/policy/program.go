@@ -123,19 +123,25 @@ func Link(trees ...*Tree) *Program {
 	return p
 }
 
+// definingLevel returns the innermost level, from the given one outwards, that has its own section s. It returns -1
+// if there is none.
+func (p *Program) definingLevel(s section, level int) int {
+	for level >= 0 && p.levels[level].parts[s].inherits {
+		level--
+	}
+	return level
+}
+
 // effective returns the steps of a section at a level, with the first <base />
 // replaced by the steps of the outer scope.
 func (p *Program) effective(s section, level int) []step {
-	if level < 0 {
+	if level = p.definingLevel(s, level); level < 0 {
 		if s == backend {
 			return []step{p.last}
 		}
 		return nil
 	}
 	b := &p.levels[level].parts[s]
-	if b.inherits {
-		return p.effective(s, level-1)
-	}
 	i := slices.IndexFunc(b.steps, func(s step) bool { return s.outer })
 	if i < 0 {
 		return b.steps

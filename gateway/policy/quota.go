@@ -158,32 +158,32 @@ func compileQuotaByKey(c *compiler, e *element, t terms) runner {
 }
 
 // increment returns whether the request is counted, and as how many calls.
-func (o *quotaByKey) increment(r *run) (calls int64, counted bool) {
-	if !o.t["increment-condition"].isTrue(r, true) {
+func (t terms) increment(r *run) (calls int, counted bool) {
+	if !t["increment-condition"].isTrue(r, true) {
 		return 0, false
 	}
-	return int64(o.t["increment-count"].number(r, 1)), true
+	return t["increment-count"].number(r, 1), true
 }
 
 func (o *quotaByKey) run(_ context.Context, r *run) error {
 	key, protected := o.t.counterKey(r)
 	u := r.useQuota(o.rule, "key\x00"+key)
 	u.protected = protected
-	calls, counted := int64(1), true
+	calls, counted := 1, true
 	if !o.later {
-		calls, counted = o.increment(r)
+		calls, counted = o.t.increment(r)
 	}
 	u.admitted = u.admitted && !o.later
-	if err := u.check(max(calls, 1)); err != nil || !counted || r.x.DryRun {
+	if err := u.check(int64(max(calls, 1))); err != nil || !counted || r.x.DryRun {
 		return err
 	}
 	if !o.later {
-		return u.admit(calls)
+		return u.admit(int64(calls))
 	}
 	// If the client disconnects first or an expression fails, the request counts as one call.
-	count := func() { u.add(u.callsID, calls, u.calls) }
+	count := func() { u.add(u.callsID, int64(calls), u.calls) }
 	r.afterResponse(func(context.Context) {
-		calls, counted = o.increment(r)
+		calls, counted = o.t.increment(r)
 		u.exempt = !counted
 		count()
 	})

@@ -84,9 +84,7 @@ func compileRate(c *compiler, e *element, t terms) runner {
 
 // limitOf returns the limit defined by literal attributes.
 func limitOf(t terms) limit {
-	calls, _ := strconv.Atoi(strings.TrimSpace(t["calls"].constant())) // already checked by the attribute table
-	period, _ := strconv.Atoi(strings.TrimSpace(t["renewal-period"].constant()))
-	return limit{calls: calls, period: time.Duration(period) * time.Second}
+	return limit{calls: t["calls"].number(nil, 0), period: time.Duration(t["renewal-period"].number(nil, 0)) * time.Second}
 }
 
 // child compiles <api> or <operation>, by id or by name.
@@ -241,22 +239,15 @@ func (o *rateByKey) run(ctx context.Context, r *run) error {
 		}
 		return err
 	}
-	c.N = o.calls(r)
+	c.N, _ = o.t.increment(r)
 	return r.count(ctx, o.t, c)
-}
-
-// calls returns how many calls this request counts for.
-func (o *rateByKey) calls(r *run) int {
-	if !o.t["increment-condition"].isTrue(r, true) {
-		return 0
-	}
-	return o.t["increment-count"].number(r, 1)
 }
 
 // countLater counts the request once the response is known.
 func (o *rateByKey) countLater(r *run, c Count) {
 	r.afterResponse(func(ctx context.Context) {
-		if c.N, c.Later = o.calls(r), true; c.N > 0 {
+		c.Later = true
+		if c.N, _ = o.t.increment(r); c.N > 0 {
 			_, _ = r.h.Count(ctx, c) // a failure must not change the response
 		}
 	})

@@ -75,14 +75,10 @@ func (c *compiler) noteBodyRead() {
 // reachable lists the steps that a section can run, in order, starting at a level. It includes
 // nested steps and those that <base /> inherits, but not the switches.
 func (p *Program) reachable(s section, level int) (out []*step) {
-	if level < 0 {
+	if level = p.definingLevel(s, level); level < 0 {
 		return nil
 	}
-	b := &p.levels[level].parts[s]
-	if b.inherits {
-		return p.reachable(s, level-1)
-	}
-	out = appendSteps(nil, b.steps)
+	out = appendSteps(nil, p.levels[level].parts[s].steps)
 	if i := slices.IndexFunc(out, func(s *step) bool { return s.outer }); i >= 0 {
 		out = slices.Insert(out, i+1, p.reachable(s, level-1)...)
 	}

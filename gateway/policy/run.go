@@ -132,10 +132,7 @@ func (r *run) forth(ctx context.Context) error {
 
 // part runs the current section of the document at a level.
 func (r *run) part(ctx context.Context, level int) error {
-	for level >= 0 && r.p.levels[level].parts[r.section].inherits {
-		level--
-	}
-	if level < 0 {
+	if level = r.p.definingLevel(r.section, level); level < 0 {
 		if r.section == backend {
 			return r.one(ctx, &r.p.last)
 		}

@@ -87,10 +87,7 @@ func (o *sendElement) runOneWay(ctx context.Context, r *run) error {
 }
 
 func (o *sendElement) run(ctx context.Context, r *run) error {
-	variable := ""
-	if name := o.t["response-variable-name"]; name != nil {
-		variable = name.text(r)
-	}
+	variable := o.t["response-variable-name"].text(r)
 	resp, err := o.exchange(ctx, r)
 	if err != nil && (ctx.Err() != nil || !o.t["ignore-error"].isTrue(r, false) || r.ignoreSendError(err) != nil) {
 		return err

@@ -174,7 +174,7 @@ func proxyKind() kind {
 		attributes: []attr{{name: "url", required: true, code: true, want: wantName, refers: RefCallURL}, {name: "username", code: true}, {name: "password", code: true}},
 		compile: func(c *compiler, _ *element, t terms) runner {
 			c.checkExternalURL(t["url"])
-			user, password := t["username"], cmp.Or(t["password"], &term{})
+			user, password := t["username"], t["password"]
 			return func(_ context.Context, r *run) error {
 				u, err := parseExternalURL(t["url"].text(r))
 				if err != nil {

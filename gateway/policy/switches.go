@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"time"
 )
@@ -41,7 +42,7 @@ type Switch struct {
 
 // NewSwitch compiles an element. The problems have no position.
 func NewSwitch(l Literal) (Switch, Problems) {
-	c := newCompiler(Options{}, ScopeAPI, &report{})
+	c := newCompiler(Options{Library: NewLibrary(math.MaxInt64)}, ScopeAPI, &report{})
 	c.path, c.isSwitch = []string{l.Name}, true
 	s, _ := c.step(l.element(&source{lines: []int{0}}))
 	if l.Name == "cors" {

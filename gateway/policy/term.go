@@ -121,10 +121,10 @@ func must(err error) {
 	}
 }
 
-// text returns the value as text.
+// text returns the value as text, or "" if t is nil.
 func (t *term) text(r *run) string {
-	if t.program == nil {
-		return t.literal
+	if t == nil || t.program == nil {
+		return t.constant()
 	}
 	value, err := t.program.Text(&r.x.Context)
 	must(err)
