@@ -49,16 +49,14 @@ func (s *cpuScheduler) acquire(api string, timeout time.Duration, canceled <-cha
 		return true
 	default:
 	}
-	overload, expired := time.NewTimer(overloadWait), time.NewTimer(timeout)
-	defer overload.Stop()
-	defer expired.Stop()
+	overload, expired := time.After(overloadWait), time.After(timeout)
 	for {
 		select {
 		case <-granted:
 			return true
-		case <-overload.C:
+		case <-overload:
 			s.noteOverload(api)
-		case <-expired.C:
+		case <-expired:
 			s.noteOverload(api)
 			return !s.withdraw(api, granted)
 		case <-canceled:

@@ -125,33 +125,9 @@ func (p *Pipeline) HasAPI(name string) bool {
 	return g != nil && g.apiNames[name]
 }
 
-// SetOverrides replaces all operator overrides. The map is keyed by backend name, and
-// backends that are not in it have no override.
-func (p *Pipeline) SetOverrides(overrides map[string]backend.Override) {
-	p.backends.SetOverrides(overrides)
-}
-
-// Probed sets the results of this gateway's probes of backends, by name.
-// Backends that are missing are not probed.
-func (p *Pipeline) Probed(results map[string]backend.Probe) { p.backends.Probed(results) }
-
-// SpareBackends returns the result of backend.Backends.Spares.
-func (p *Pipeline) SpareBackends(now time.Time) map[string]bool { return p.backends.Spares(now) }
-
-// SetFrozen pauses or resumes the decisions about outliers in pools.
-func (p *Pipeline) SetFrozen(frozen bool) { p.backends.SetFrozen(frozen) }
-
-// SetLocations sets which locations pools avoid, and which are lost in a drill.
-func (p *Pipeline) SetLocations(all backend.Locations) { p.backends.SetLocations(all) }
-
-// Activity returns this gateway's use of the backends in a location.
-func (p *Pipeline) Activity(location string, now time.Time) []backend.Activity {
-	return p.backends.Activity(location, now)
-}
-
-// Renew starts to resolve the names of backends again, without waiting for the
-// result.
-func (p *Pipeline) Renew() { p.backends.Renew() }
+// BackendState returns the state of the backends that outlives a generation, such as overrides, probe results
+// and connections. Only the Pipeline may call its Build and Shutdown methods.
+func (p *Pipeline) BackendState() *backend.Backends { return p.backends }
 
 // Backends returns the backends of the live generation.
 func (p *Pipeline) Backends() *backend.Set { return p.backends.Live() }

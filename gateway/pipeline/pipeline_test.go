@@ -229,7 +229,7 @@ func TestRefusals(t *testing.T) {
 		s.config.APIs = append(s.config.APIs, API{Name: "none" + name, Path: "/none" + name, Program: p})
 	}
 	s.apply()
-	s.SetOverrides(map[string]backend.Override{"off": {Disabled: true}})
+	s.BackendState().SetOverrides(map[string]backend.Override{"off": {Disabled: true}})
 	if got := s.ask("POST", "/trips", ""); got.status != 503 || got.body != "no" || got.record.Breaker != "tripped: trips" {
 		t.Errorf("the answer that trips: got %+v", got)
 	}

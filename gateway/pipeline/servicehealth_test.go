@@ -39,7 +39,7 @@ func TestExclusiveServiceFollowsItsOwnBackends(t *testing.T) {
 	now := time.Now()
 	expect := func(result backend.Probe, duration time.Duration, want string) {
 		t.Helper()
-		s.Probed(map[string]backend.Probe{"us": result})
+		s.BackendState().Probed(map[string]backend.Probe{"us": result})
 		s.Observe(now)
 		now = now.Add(duration)
 		s.Observe(now)
@@ -74,7 +74,7 @@ func TestExclusiveServiceNeedsABackendOfItsOwn(t *testing.T) {
 		s.config.Services = []Service{{Key: "key", APIs: []int{0, 1}, Exclusive: exclusive}}
 		s.apply()
 		now := time.Now()
-		s.Probed(map[string]backend.Probe{"jp": {At: now}})
+		s.BackendState().Probed(map[string]backend.Probe{"jp": {At: now}})
 		s.Observe(now)
 		if got := fmt.Sprint(s.UnhealthyServices(), " ", s.Readiness("www", now)); got != want {
 			t.Errorf("with %v: got the unhealthy services and readiness %q, want %q", backends, got, want)

@@ -41,7 +41,7 @@ func (s *stage) healthyWithout(failing ...string) bool {
 	for _, name := range failing {
 		results[name] = backend.Probe{Failing: true}
 	}
-	s.Probed(results)
+	s.BackendState().Probed(results)
 	now := time.Now()
 	s.Observe(now)
 	s.Observe(now.Add(shareFor))

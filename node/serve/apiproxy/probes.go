@@ -149,7 +149,7 @@ func (s *Server) FollowProbes() {
 		results[string(v.Target)] = one
 	}
 	s.probeCount.Store(int64(len(results)))
-	s.pipeline.Probed(results)
+	s.pipeline.BackendState().Probed(results)
 }
 
 // mayBePrivate reports whether a backend is in another location and has never been reached

@@ -142,7 +142,7 @@ func (s *Server) Open() (err error) {
 	}
 	s.hosts, err = upstream.NewNames(upstream.Options{
 		Location: s.opts.Location, Advertised: own, Servers: s.opts.Resolvers, Fresh: c.BackendRefresh,
-		Logger: s.opts.Logger.With("component", "backend names"), Live: s.opts.Live, Renew: func() { s.pipeline.Renew() }, Saved: s.storedBackendAddresses(),
+		Logger: s.opts.Logger.With("component", "backend names"), Live: s.opts.Live, Renew: func() { s.pipeline.BackendState().Renew() }, Saved: s.storedBackendAddresses(),
 		Store: func(addrs map[dnswire.Name][]netip.Addr) error {
 			return s.opts.State.SaveJSON(backendAddressesFile, addrs)
 		},
@@ -291,11 +291,11 @@ func (s *Server) apply() {
 		s.version = g.Service
 		s.opts.Counters.Wake()
 	}
-	s.pipeline.SetOverrides(backendOverrides(l))
-	s.pipeline.SetFrozen(snapshot.Frozen(l.Outcome))
+	s.pipeline.BackendState().SetOverrides(backendOverrides(l))
+	s.pipeline.BackendState().SetFrozen(snapshot.Frozen(l.Outcome))
 	s.pipeline.SetCutOff(l.Active.WithoutMajority())
-	s.pipeline.SetLocations(backendLocations(l, s.opts.Location))
-	s.pipeline.Renew() // names in our own zones may resolve differently now
+	s.pipeline.BackendState().SetLocations(backendLocations(l, s.opts.Location))
+	s.pipeline.BackendState().Renew() // names in our own zones may resolve differently now
 	s.scheduleReport()
 }
 

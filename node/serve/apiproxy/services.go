@@ -22,7 +22,7 @@ import (
 func (s *Server) openServices() {
 	s.services = upstream.NewServices(upstream.ServicesOptions{
 		Kubernetes: kube.Config{Pod: kube.CurrentPod(), Kubeconfig: s.opts.Config.Kubeconfig},
-		Logger:     s.opts.Logger.With("component", "backend services"), Renew: func() { s.pipeline.Renew() },
+		Logger:     s.opts.Logger.With("component", "backend services"), Renew: func() { s.pipeline.BackendState().Renew() },
 	})
 	s.opts.Group.OnStop("watches of backend Services", s.services.Shutdown)
 }

@@ -21,7 +21,7 @@ const reportOverdue = 2 * time.Second
 func (s *Server) updateStandby(now time.Time) {
 	allowed, failed := make(map[healthprobe.TargetID]bool, s.probeCount.Load()), map[string]bool{}
 	if l := s.opts.Live(); l != nil && s.opts.Peers != nil {
-		reports, spare, direct := s.unusableElsewhere(l, now), s.pipeline.SpareBackends(now), namedDirectly(l.Service)
+		reports, spare, direct := s.unusableElsewhere(l, now), s.pipeline.BackendState().Spares(now), namedDirectly(l.Service)
 		for i, key := range l.Index.Backends {
 			b := &l.Service.Backends[i]
 			gateways := reports[routing.LocationName(b.Region)]

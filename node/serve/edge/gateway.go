@@ -47,7 +47,7 @@ func (ed *Edge) OpenGateway(g GatewayOptions) (err error) {
 	}
 	ed.apis, ed.beacon = ed.opts.APIs.Pipeline(), g.Beacon
 	o := gateway.Options{
-		Local: ed.apis, Unpin: ed.apis.Unpin, Deep: ed.apis.Healthy, Unhealthy: ed.apis.UnhealthyServices, Claims: ed.apis.Claims, Router: ed.opts.Router, Peers: ed.opts.Router,
+		Local: ed.apis, Unpin: ed.apis.BackendState().Unpin, Deep: ed.apis.Healthy, Unhealthy: ed.apis.UnhealthyServices, Claims: ed.apis.Claims, Router: ed.opts.Router, Peers: ed.opts.Router,
 		Alternatives: ed.requestAlternatives, Streams: ed.relayedStreamHandler, Starting: ed.opts.APIs.ListingServices, Balanced: ed.opts.Router.Balanced, Samples: g.Samples, Beacon: g.Beacon,
 		Node: ed.opts.Node, Location: string(ed.opts.Location), NotReady: ed.opts.Router.NotReady, Restrict: ed.opts.Router.Restrict,
 		Relayed: ed.apis.Invalidate, HasAPI: ed.apis.HasAPI, Stranded: ed.Stranded, ActivityOf: g.ActivityOf, Routed: g.Routed,

@@ -52,7 +52,7 @@ func (in *Inspector) localActivity(c *stats.Counts, location string, now time.Ti
 	out.Open.Requests = int(max(0, c.InFlight-c.Tunnels))
 	out.Open.WebSockets = int(max(0, c.Tunnels-c.RelayedStreams))
 	out.Open.TCPConnections, out.Open.UDPSessions = in.opts.Edge.Proxy().Open()
-	for _, a := range in.opts.APIs.Pipeline().Activity(location, now) {
+	for _, a := range in.opts.APIs.Pipeline().BackendState().Activity(location, now) {
 		b := backendActivity{Backend: a.Backend, Used: ageOf(a.Last, now)}
 		switch a.Kind {
 		case backend.Requests:
