@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/http/httputil"
 	"net/url"
+	"strconv"
 	"testing"
 
 	"meridian/internal/bufpool"
@@ -19,7 +20,7 @@ type instant struct{ body []byte }
 func (i instant) RoundTrip(r *http.Request) (*http.Response, error) {
 	return &http.Response{
 		StatusCode: http.StatusOK, Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1, Request: r, ContentLength: int64(len(i.body)),
-		Header: http.Header{"Content-Type": {"application/json"}, "Content-Length": {formatInt(int64(len(i.body)))}, "Date": {"Mon, 02 Jan 2006 15:04:05 GMT"}, "Server": {"x"}},
+		Header: http.Header{"Content-Type": {"application/json"}, "Content-Length": {strconv.Itoa(len(i.body))}, "Date": {"Mon, 02 Jan 2006 15:04:05 GMT"}, "Server": {"x"}},
 		Body:   io.NopCloser(bytes.NewReader(i.body)),
 	}, nil
 }

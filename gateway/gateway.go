@@ -83,12 +83,10 @@ func New(o Options) (*Gateway, error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	g.cancel = cancel
 	if err := g.bind(ctx); err != nil {
-		cancel()
 		return nil, errors.Join(err, g.unbind())
 	}
 	if o.Registerer != nil {
 		if err := o.Registerer.Register(g.stats.Collector(g.Counts, o.HasAPI)); err != nil {
-			cancel()
 			return nil, errors.Join(fmt.Errorf("registering gateway metrics: %w", err), g.unbind())
 		}
 	}
@@ -109,8 +107,9 @@ func (g *Gateway) bind(ctx context.Context) error {
 	return nil
 }
 
-// unbind closes the client listeners.
+// unbind closes the client listeners after New has failed.
 func (g *Gateway) unbind() error {
+	g.cancel()
 	var errs []error
 	for _, f := range g.frontends {
 		errs = append(errs, f.listener.Close())
@@ -141,6 +140,9 @@ func (g *Gateway) Addrs() []net.Addr {
 
 // Certificates returns the certificates that the gateway presents.
 func (g *Gateway) Certificates() *servercert.Store { return g.certs }
+
+// AccessLog returns the access log, which layer 4 listeners share. It is nil if the log is disabled.
+func (g *Gateway) AccessLog() *accesslog.Log { return g.access }
 
 // PeerLinks returns the gateway's connections to other nodes.
 func (g *Gateway) PeerLinks() *peerlink.Table { return g.peers }

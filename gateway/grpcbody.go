@@ -74,8 +74,6 @@ func startPump(x *exchange) *bodyPump {
 // as the next request.
 func (p *bodyPump) finish() {
 	_ = p.out.Close()
-	timer := time.NewTimer(discardWait)
-	defer timer.Stop()
 	select {
 	case complete := <-p.complete:
 		if complete {
@@ -83,7 +81,7 @@ func (p *bodyPump) finish() {
 			return
 		}
 		_ = p.x.controller().SetReadDeadline(time.Unix(1, 0))
-	case <-timer.C:
+	case <-time.After(discardWait):
 		_ = p.x.controller().SetReadDeadline(time.Unix(1, 0))
 		<-p.complete
 	}

@@ -99,7 +99,8 @@ func (c *relayTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 		if wait == 0 {
 			return nil, fmt.Errorf("relaying to %s: %w", node, err)
 		}
-		unreachable.add(node, err, wait)
+		unreachable.wait = min(unreachable.wait, wait)
+		unreachable.errs = append(unreachable.errs, fmt.Errorf("%s: %w", node, err))
 	}
 	return nil, unreachable
 }
@@ -108,11 +109,6 @@ func (c *relayTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 type unreachableError struct {
 	wait time.Duration // time until another attempt may succeed
 	errs []error
-}
-
-func (e *unreachableError) add(node string, err error, wait time.Duration) {
-	e.wait = min(e.wait, wait)
-	e.errs = append(e.errs, fmt.Errorf("%s: %w", node, err))
 }
 
 func (e *unreachableError) Unwrap() []error { return e.errs }

@@ -53,10 +53,7 @@ func (w *responseWriter) Write(p []byte) (int, error) {
 	w.beginWrite()
 	n, err := w.ResponseWriter.Write(p)
 	w.sent += int64(n)
-	w.endWrite(n)
-	if err != nil {
-		w.failed = true
-	}
+	w.endWrite(n, err)
 	return n, err
 }
 
@@ -80,10 +77,7 @@ func (w *responseWriter) writeSmall(p []byte) error {
 func (w *responseWriter) FlushError() error {
 	w.beginWrite()
 	err := w.x.controller().Flush()
-	w.endWrite(0)
-	if err != nil {
-		w.failed = true
-	}
+	w.endWrite(0, err)
 	return err
 }
 
@@ -99,8 +93,9 @@ func (w *responseWriter) beginWrite() {
 	w.stall.Begin()
 }
 
-// endWrite reports a completed write of n bytes to the stall timers and the frame budget.
-func (w *responseWriter) endWrite(n int) {
+// endWrite records whether a write has failed, and reports its n bytes to the stall timers and the frame budget.
+func (w *responseWriter) endWrite(n int, err error) {
+	w.failed = w.failed || err != nil
 	if b := w.x.body; n > 0 && b != nil && !b.sawEOF.Load() {
 		b.stall.Extend() // a stream that moves in either direction is not stalled
 	}
@@ -160,7 +155,7 @@ func (x *exchange) sendRefusal(status int, reason Reason, wait time.Duration, te
 	h.Set(headerReason, string(reason))
 	h.Set("Cache-Control", "no-store")
 	if wait > 0 {
-		h.Set("Retry-After", formatInt(int64((wait+time.Second-1)/time.Second)))
+		h.Set("Retry-After", strconv.Itoa(int((wait+time.Second-1)/time.Second)))
 	}
 	if text == nil {
 		text, contentType = []byte(strconv.Itoa(status)+" "+http.StatusText(status)+": "+string(reason)+"\n"), plainText
@@ -221,5 +216,3 @@ func (w *responseWriter) writeChunk(p []byte, last bool) error {
 
 // bufferSize is the size of the buffers for copying bodies.
 const bufferSize = 32 << 10
-
-func formatInt(n int64) string { return strconv.FormatInt(n, 10) }

@@ -13,6 +13,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"meridian/gateway/accesslog"
+	"meridian/gateway/l4"
 	"meridian/gateway/peerlink"
 	"meridian/gateway/stats"
 	"meridian/gateway/tunnel"
@@ -173,10 +175,11 @@ func TestConnectionsInAccessLog(t *testing.T) {
 	var out logged
 	g := start(t, Options{Local: mirror{}, Router: routeFunc(here), AccessLog: &out, Location: "a"})
 	client := netip.MustParseAddrPort("192.0.2.7:1234")
-	g.LogConnection(&Connection{
-		Listener: "db", Protocol: "TCP", Client: client, ServerName: "x\"y", Outcome: stats.OutcomeRelayed, RelayedTo: "b",
+	c := l4.Connection{
+		Listener: "db", Protocol: "TCP", Client: client, ServerName: "x\"y", Outcome: l4.OutcomeRelayed,
 		Duration: 1500 * time.Millisecond, Received: 10, Sent: 20,
-	})
+	}
+	g.AccessLog().Add(time.Now(), false, func(w *accesslog.Line) { c.LogFields(w, g.opts.Location, "b") })
 	g.ArrivedLate(Route{Decision: lateRoute("").Decision, OffSince: time.Now().Add(-time.Minute)}, client.Addr())
 	g.ArrivedLate(Route{Decision: routeFor(noMatch).Decision}, client.Addr())
 	if late := g.Counts().Late; late.Requests != 2 || late.Last.IsZero() {

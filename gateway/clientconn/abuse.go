@@ -69,9 +69,8 @@ func (b *frameBudget) withinLimit(noBodyLimit int64) bool {
 // awaitHandler gives a handler that has not started yet a moment to account for the
 // received data, and reports whether one did.
 func (c *Conn) awaitHandler() bool {
-	tick := time.NewTicker(handlerStartGrace / 100)
-	defer tick.Stop()
-	for begin := time.Now(); !c.budget.withinLimit(c.listener.noBodyLimit()); <-tick.C {
+	tick := time.Tick(handlerStartGrace / 100)
+	for begin := time.Now(); !c.budget.withinLimit(c.listener.noBodyLimit()); <-tick {
 		if c.closed.Load() || time.Since(begin) > handlerStartGrace {
 			return false
 		}

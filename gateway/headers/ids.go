@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"math/rand/v2"
 	"strings"
+	"unicode/utf8"
 )
 
 // RequestID identifies a request in the logs of all nodes and backends.
@@ -18,13 +19,7 @@ func ValidRequestID(id string) bool {
 	return len(id) > 0 && len(id) <= MaxID && strings.IndexFunc(id, invalidIDRune) < 0
 }
 
-func invalidIDRune(r rune) bool {
-	switch {
-	case r >= 'a' && r <= 'z', r >= 'A' && r <= 'Z', r >= '0' && r <= '9', r == '-', r == '_', r == '.':
-		return false
-	}
-	return true
-}
+func invalidIDRune(r rune) bool { return r >= utf8.RuneSelf || !isHostChar(byte(r)) }
 
 // NewRequestID returns 32 random hexadecimal digits.
 func NewRequestID() string {
@@ -65,13 +60,6 @@ func TraceID(parent string) string {
 	return trace
 }
 
-func lowerHex(s string) bool {
-	for i := range len(s) {
-		if c := s[i]; (c < '0' || c > '9') && (c < 'a' || c > 'f') {
-			return false
-		}
-	}
-	return true
-}
+func lowerHex(s string) bool { return strings.Trim(s, "0123456789abcdef") == "" }
 
 func allZeros(s string) bool { return strings.Trim(s, "0") == "" }

@@ -1,6 +1,7 @@
 package l4
 
 import (
+	"bufio"
 	"errors"
 	"fmt"
 	"net"
@@ -18,9 +19,10 @@ import (
 // connection is one client's TCP connection, together with its upstream connection.
 type connection struct {
 	flow
-	proxy  *Proxy
-	record Connection // passed to Options.Done; filled in by the connection's goroutine
-	preamble
+	proxy *Proxy
+
+	clientInfo backend.Client
+	buffered   *bufio.Reader // data read ahead from the client; nil if there is none
 
 	accepted net.Conn // the client's socket; nil if another node relays the connection
 	schedule sampling.Schedule
@@ -38,7 +40,7 @@ type connection struct {
 
 // serve handles a new connection. If another node relayed it, relayed holds what that
 // node has learned about the client. Otherwise relayed is nil.
-func (p *Proxy) serve(client net.Conn, l *listener, relayed *preamble) {
+func (p *Proxy) serve(client net.Conn, l *listener, relayed *backend.Client) {
 	c := &connection{flow: flow{listener: l, opened: time.Now()}, proxy: p, client: client}
 	c.owner = c
 	if relayed == nil {
@@ -78,9 +80,9 @@ func (r *refusal) Unwrap() error { return r.err }
 
 // setUp reads the client's preamble, connects upstream and forwards the data that was
 // read ahead.
-func (c *connection) setUp(relayed *preamble) error {
+func (c *connection) setUp(relayed *backend.Client) error {
 	if relayed != nil {
-		c.preamble, c.record.Outcome = *relayed, OutcomeRelayedIn
+		c.clientInfo, c.record.Outcome = *relayed, OutcomeRelayedIn
 	} else {
 		c.record.Outcome = OutcomeHere
 		c.clientInfo = backend.Client{Addr: addrOf(c.client.RemoteAddr()), Local: addrOf(c.client.LocalAddr())}
@@ -309,16 +311,8 @@ func (c *connection) finish() {
 	if c.upstream != nil {
 		_ = c.upstream.Close()
 	}
-	r := &c.record
-	c.listener.remove(&c.flow, r.Outcome, c.reason)
-	if r.Outcome == OutcomeCheck {
-		return
-	}
-	r.Listener, r.Protocol, r.Client, r.ServerName = c.listener.Name, TCP, c.clientInfo.Addr, c.clientInfo.ServerName
-	r.Reason, r.Err = c.reason, c.err
-	r.Duration = time.Since(c.opened)
-	r.Received, r.Sent = c.received.Load(), c.sent.Load()
-	c.proxy.opts.Done(*r)
+	c.record.Client, c.record.ServerName = c.clientInfo.Addr, c.clientInfo.ServerName
+	c.proxy.finishFlow(&c.flow, c.reason, c.err)
 }
 
 // reset closes a connection with a TCP reset, so that the peer knows that the stream is

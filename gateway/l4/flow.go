@@ -21,6 +21,7 @@ type flow struct {
 	owner    flowOwner
 	service  *fairshare.Service // nil without Options.Shares
 	opened   time.Time
+	record   Connection   // passed to Options.Done; filled in by the owner
 	received atomic.Int64 // bytes from the client
 	sent     atomic.Int64 // bytes to the client
 	sawEmpty atomic.Bool  // an empty datagram was forwarded, which counts as activity
@@ -105,6 +106,18 @@ func (t *flowTable) remove(f *flow, outcome Outcome, reason Reason) {
 	if reason != "" {
 		t.reasons[reason]++
 	}
+}
+
+// finishFlow removes a flow that has ended from its table, and reports it unless it was a port check.
+func (p *Proxy) finishFlow(f *flow, reason Reason, err error) {
+	r := &f.record
+	f.listener.remove(f, r.Outcome, reason)
+	if r.Outcome == OutcomeCheck {
+		return
+	}
+	r.Listener, r.Protocol, r.Reason, r.Err = f.listener.Name, f.listener.Protocol, reason, err
+	r.Duration, r.Received, r.Sent = time.Since(f.opened), f.received.Load(), f.sent.Load()
+	p.opts.Done(*r)
 }
 
 // count adds the bytes that f has transferred since the last call to the totals, and

@@ -78,13 +78,6 @@ func newTCPLoop() (*tcpLoop, error) {
 	return &tcpLoop{poll: poll, buffer: make([]byte, loopBufferSize), pipe: pipe, sides: map[int32]*side{}}, nil
 }
 
-// start runs all loops until close is called.
-func (s *tcpLoops) start(running *sync.WaitGroup) {
-	for _, l := range s.all {
-		running.Go(l.run)
-	}
-}
-
 // close stops all loops. Further calls do nothing, because the pipes' file descriptors
 // may have been reused by then.
 func (s *tcpLoops) close() {
@@ -103,7 +96,11 @@ func (s *tcpLoops) add(c *connection, upstream net.Conn) bool {
 	if client < 0 || server < 0 {
 		return false
 	}
-	s.started.Do(func() { s.start(&c.proxy.background) })
+	s.started.Do(func() {
+		for _, l := range s.all {
+			c.proxy.background.Go(l.run)
+		}
+	})
 	ends := &[2]side{
 		{conn: c, fd: client, copied: &c.received, failure: ReasonClientReset},
 		{conn: c, fd: server, copied: &c.sent, failure: ReasonBackendReset},

@@ -19,12 +19,6 @@ import (
 	"meridian/internal/bufpool"
 )
 
-// preamble holds what the proxy learns about a connection before it routes it.
-type preamble struct {
-	clientInfo backend.Client
-	buffered   *bufio.Reader // data read ahead from the client; nil if there is none
-}
-
 // errPortCheck means that the client closed the connection without sending anything, as
 // a load balancer does when it checks whether the port is open.
 var errPortCheck = errors.New("the client closed the connection without sending data")

@@ -176,7 +176,7 @@ func (p *Proxy) Relayed(c net.Conn, listener string, client backend.Client, serv
 	}
 	defer p.serving.Done()
 	client.ServerName = serverName
-	p.serve(c, l, &preamble{clientInfo: client})
+	p.serve(c, l, &client)
 }
 
 // acquireListener returns the TCP listener with the given name, or nil if there is

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"net/netip"
 	"time"
+
+	"meridian/gateway/accesslog"
 )
 
 // ListenerStatus holds the state and the cumulative counters of a listener in the
@@ -82,4 +84,26 @@ func (t *flowTable) counts() Counts {
 	return Counts{
 		Open: len(t.open), Outcomes: maps.Clone(t.outcomes), Reasons: maps.Clone(t.reasons), Received: t.received, Sent: t.sent,
 	}
+}
+
+// LogFields describes the connection in the access log. It uses the same keys as request lines where
+// they have the same meaning. relayedTo is the location of c.Node.
+func (c *Connection) LogFields(w *accesslog.Line, location, relayedTo string) {
+	w.Text("location", location)
+	w.Text("outcome", string(c.Outcome))
+	w.Text("client", c.Client.Addr().String())
+	w.Text("protocol", string(c.Protocol))
+	w.Text("listener", c.Listener)
+	w.Text("server_name", c.ServerName)
+	w.Text("backend", c.Backend)
+	if c.Address.IsValid() {
+		w.Text("address", c.Address.String())
+	}
+	w.Text("reason", string(c.Reason))
+	w.Text("relayed_to", relayedTo)
+	w.Text("relay_reason", c.RelayReason)
+	w.Number("bytes_in", c.Received)
+	w.Number("bytes_out", c.Sent)
+	w.Millis("total_ms", c.Duration)
+	w.Flag("late", c.Outcome == OutcomeRelayed)
 }

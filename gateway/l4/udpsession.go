@@ -19,7 +19,6 @@ type session struct {
 	flow
 	port        *udpPort
 	peer        udp.Peer
-	record      Connection    // passed to Options.Done; filled in by open
 	backendConn *backend.Conn // set by open
 
 	// The remaining fields are guarded by udpPort.mu.
@@ -152,11 +151,5 @@ func (s *session) finish() {
 		}
 		_ = s.backendConn.Close()
 	}
-	r := &s.record
-	s.listener.remove(&s.flow, r.Outcome, s.reason)
-	r.Listener, r.Protocol = s.listener.Name, UDP
-	r.Reason, r.Err = s.reason, s.err
-	r.Duration = time.Since(s.opened)
-	r.Received, r.Sent = s.received.Load(), s.sent.Load()
-	s.port.proxy.opts.Done(*r)
+	s.port.proxy.finishFlow(&s.flow, s.reason, s.err)
 }

@@ -136,16 +136,14 @@ func (a *Account) await(w *waiter) error {
 	a.beforeWait()
 	began := time.Now()
 	defer func() { a.waited += time.Since(began) }()
-	timeout, sweep := time.NewTimer(MaxWait-a.waited), time.NewTicker(sweepInterval)
-	defer timeout.Stop()
-	defer sweep.Stop()
+	timeout, sweep := time.After(MaxWait-a.waited), time.Tick(sweepInterval)
 	for {
 		a.budget.discardSlowTransfers()
 		select {
 		case err := <-w.result:
 			return err
-		case <-sweep.C:
-		case <-timeout.C:
+		case <-sweep:
+		case <-timeout:
 			return a.budget.withdraw(w)
 		case <-a.request.Done():
 			return a.budget.withdraw(w)

@@ -15,14 +15,13 @@ func (a *Account) awaitShare() error {
 		return nil
 	}
 	a.beforeWait()
-	tick := time.NewTicker(shareInterval)
-	defer tick.Stop()
+	tick := time.Tick(shareInterval)
 	for ; a.waited < MaxWait; a.waited += shareInterval {
 		if a.budget.discardSlowTransfers(); !a.Service.Exceeds(a.usage()) {
 			return nil
 		}
 		select {
-		case <-tick.C:
+		case <-tick:
 		case <-a.request.Done():
 			return ErrExhausted
 		}

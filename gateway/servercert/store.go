@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"meridian/internal/backoff"
 	"meridian/internal/certfile"
 )
 
@@ -96,14 +97,11 @@ type State struct {
 func (c *Store) States() []State {
 	var out []State
 	for i, p := range *c.loaded.Load() {
-		if p.Cert.Leaf == nil {
-			out = append(out, State{File: c.opts.Files[i].CertFile, Error: p.lastError, Missing: true})
-			continue
+		s := State{File: c.opts.Files[i].CertFile, Error: p.lastError, Missing: p.Cert.Leaf == nil}
+		if leaf := p.Cert.Leaf; leaf != nil {
+			s.Names, s.NotBefore, s.NotAfter = strings.Join(leaf.DNSNames, " "), leaf.NotBefore, leaf.NotAfter
 		}
-		out = append(out, State{
-			File: c.opts.Files[i].CertFile, Names: strings.Join(p.Cert.Leaf.DNSNames, " "),
-			NotBefore: p.Cert.Leaf.NotBefore, NotAfter: p.Cert.Leaf.NotAfter, Error: p.lastError,
-		})
+		out = append(out, s)
 	}
 	return out
 }
@@ -126,20 +124,13 @@ func readPair(f Files) (*keyPair, error) {
 
 // Watch reloads the files at the given interval until done is closed.
 func (c *Store) Watch(every time.Duration, done <-chan struct{}) {
-	ticker := time.NewTicker(every)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ticker.C:
-			old := *c.loaded.Load()
-			all := make([]*keyPair, len(old))
-			for i, f := range c.opts.Files {
-				all[i] = c.reload(f, old[i])
-			}
-			c.loaded.Store(&all)
-		case <-done:
-			return
+	for range backoff.Ticks(done, every) {
+		old := *c.loaded.Load()
+		all := make([]*keyPair, len(old))
+		for i, f := range c.opts.Files {
+			all[i] = c.reload(f, old[i])
 		}
+		c.loaded.Store(&all)
 	}
 }
 

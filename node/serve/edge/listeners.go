@@ -17,11 +17,11 @@ import (
 	"meridian/configs/nodefile"
 	"meridian/configs/yamldoc"
 	"meridian/gateway"
+	"meridian/gateway/accesslog"
 	"meridian/gateway/backend"
 	"meridian/gateway/disposition"
 	"meridian/gateway/l4"
 	"meridian/gateway/sampling"
-	"meridian/gateway/stats"
 	"meridian/internal/catalogue"
 	"meridian/node/base/members"
 )
@@ -266,17 +266,15 @@ func (ed *Edge) relayedStreamHandler(s gateway.Stream) func(net.Conn) {
 
 // logStream writes a connection that has ended to the access log.
 func (ed *Edge) logStream(c l4.Connection) {
-	out := gateway.Connection{
-		Listener: c.Listener, Protocol: string(c.Protocol), Client: c.Client, ServerName: c.ServerName,
-		Outcome: stats.Outcome(c.Outcome), Reason: string(c.Reason), Backend: c.Backend, Address: c.Address,
-		Duration: c.Duration, Received: c.Received, Sent: c.Sent, RelayReason: c.RelayReason,
-	}
+	relayedTo := ""
 	if c.Node != "" {
 		if r, err := ed.opts.Peers.Find(c.Node); err == nil {
-			out.RelayedTo = r.Location
+			relayedTo = r.Location
 		}
 	}
-	ed.gateway.LogConnection(&out)
+	ed.gateway.AccessLog().Add(time.Now(), c.Outcome == l4.OutcomeRefused, func(w *accesslog.Line) {
+		c.LogFields(w, string(ed.opts.Location), relayedTo)
+	})
 }
 
 // unboundListeners reports the listeners of the plan that this gateway could not bind.
