@@ -13,7 +13,8 @@ type ActiveLocations interface {
 	Release(ctx context.Context, profile, location string, t api.ChangeOptions) (api.Change, error)
 }
 
-type activationInput[B any] struct {
+// profileChangeInput is the input of an operation that changes the activation or steering of a profile.
+type profileChangeInput[B any] struct {
 	MutationParams
 	Profile string `path:"profile" minLength:"1" maxLength:"253" doc:"Profile name, relative to the zone or in full" example:"shop"`
 	Body    B
@@ -27,7 +28,7 @@ func (r *routes) addActivation() {
 		detail: "Any node accepts the request, even without a majority. While the override applies, automatic failover " +
 			"and the majority rule are off for the profile. Unless wait is none, the call also waits until the location " +
 			"is active. The finding outOfContact warns that another location may still be active.",
-	}, func(in *activationInput[api.ActivationPatch]) ordered[api.Change] {
+	}, func(in *profileChangeInput[api.ActivationPatch]) ordered[api.Change] {
 		s := setting{object: "profileActivation/" + in.Profile, property: "activeLocation", lease: in.Body.For}
 		if in.Body.Location != nil {
 			s.value = new(r.sources.Names.LocationID(*in.Body.Location))
@@ -40,7 +41,7 @@ func (r *routes) addActivation() {
 		summary: "Move a profile with singleActive to another location",
 		detail: "Drains the active location, holds requests, and opens the new location when it is ready. If that takes " +
 			"longer than the timeout, the status is 202, and the notes say what to do. Repeat the call to keep waiting.",
-	}, func(in *activationInput[api.Switchover]) ordered[api.Change] {
+	}, func(in *profileChangeInput[api.Switchover]) ordered[api.Change] {
 		do := func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
 			return r.sources.Active.Switchover(ctx, in.Profile, r.sources.Names.LocationID(in.Body.Location), in.Body.Pause, t)
 		}
@@ -50,10 +51,8 @@ func (r *routes) addActivation() {
 		method: http.MethodPost, path: "/v1/profiles/{profile}/release", id: "releaseProfileLocation",
 		role: api.Operator, limited: ownerOf("profile/{profile}"),
 		summary: "Make a deposed location a standby again", detail: "The active location does not change.",
-	}, func(in *activationInput[api.LocationRelease]) ordered[api.Change] {
-		do := func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
-			return r.sources.Active.Release(ctx, in.Profile, r.sources.Names.LocationID(in.Body.Location), t)
-		}
+	}, func(in *profileChangeInput[api.LocationRelease]) ordered[api.Change] {
+		do := withArgs(r.sources.Active.Release, in.Profile, r.sources.Names.LocationID(in.Body.Location))
 		return ordered[api.Change]{target: "profile/" + in.Profile, reason: in.Body.Reason, do: do}
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"compress/gzip"
 	"crypto/sha256"
 	"fmt"
+	"maps"
 	"net/http"
 	"path"
 	"slices"
@@ -56,14 +57,8 @@ func gzipped(plain []byte) []byte {
 
 // named lists the files whose names end in the given suffix.
 func (f files) named(ending string) []string {
-	var out []string
-	for name := range f {
-		if strings.HasSuffix(name, ending) {
-			out = append(out, name)
-		}
-	}
-	slices.Sort(out)
-	return out
+	isOther := func(name string) bool { return !strings.HasSuffix(name, ending) }
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(f)), isOther)
 }
 
 // ServeHTTP implements http.Handler.

@@ -333,17 +333,10 @@ func bound(e *api.AuditEntry) {
 		e.Path = shorten.WithEllipsis(e.Path, maxAnonymousText)
 		e.Note = shorten.WithEllipsis(e.Note, maxAnonymousText)
 	}
-	if len(e.Bypass) > maxBypass {
-		e.Bypass = e.Bypass[:maxBypass]
+	e.Bypass = slices.Clone(e.Bypass[:min(len(e.Bypass), maxBypass)])
+	for i, name := range e.Bypass {
+		e.Bypass[i] = shorten.WithEllipsis(name, 64)
 	}
-	if len(e.Bypass) == 0 {
-		return
-	}
-	names := make(api.List[string], 0, len(e.Bypass))
-	for _, name := range e.Bypass {
-		names = append(names, shorten.WithEllipsis(name, 64))
-	}
-	e.Bypass = names
 }
 
 // errAuditEnough stops reading once a page is full.

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"bufio"
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -201,11 +202,7 @@ func lines(path string, do func(line []byte, ended bool) error) error {
 	for {
 		line, err := buffered.ReadSlice('\n')
 		if len(line) > 0 {
-			ended := line[len(line)-1] == '\n'
-			if ended {
-				line = line[:len(line)-1]
-			}
-			if err := do(line, ended); err != nil {
+			if err := do(bytes.CutSuffix(line, []byte("\n"))); err != nil {
 				return err
 			}
 		}

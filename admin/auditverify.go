@@ -125,10 +125,15 @@ func CheckAuditLink(head api.AuditHead, seq uint64, prev string) error {
 
 // order reports whether entry want is out of order or missing.
 func (v *auditCheck) order(got, want uint64) error {
-	if got < want {
-		return v.bad(got, "reordered", "found entry %d where entry %d was expected", got, want)
+	found := got < want
+	var err error
+	if !found {
+		err = lines(v.path, func(line []byte, _ bool) error {
+			e, err := ParseAudit(line)
+			found = found || err == nil && e.Seq == want
+			return nil
+		})
 	}
-	found, err := holdsEntry(v.path, want)
 	switch {
 	case err != nil:
 		return err
@@ -137,17 +142,6 @@ func (v *auditCheck) order(got, want uint64) error {
 	default:
 		return v.bad(want, "removed", "found entry %d where entry %d was expected, and that entry is not in the file", got, want)
 	}
-}
-
-// holdsEntry reports whether a file has the entry with the given number.
-func holdsEntry(path string, seq uint64) (bool, error) {
-	found := false
-	err := lines(path, func(line []byte, _ bool) error {
-		e, err := ParseAudit(line)
-		found = found || err == nil && e.Seq == seq
-		return nil
-	})
-	return found, err
 }
 
 // take advances past a valid entry.

@@ -14,12 +14,6 @@ type scalingsInput struct {
 	Location string `query:"location" maxLength:"255" doc:"Return only changes for this location, given by ID or name"`
 }
 
-type unitsInput struct {
-	MutationParams
-	LocationPath
-	Body api.UnitsOrder
-}
-
 func (r *routes) addAutoscale() {
 	scaled := r.sources.Autoscale
 	add(r, spec{
@@ -48,11 +42,9 @@ func (r *routes) addAutoscale() {
 	order(r, spec{
 		method: http.MethodPut, path: "/v1/autoscale/{id}/units", id: "orderUnits", summary: "Set the number of units in a location", role: api.Operator,
 		detail: "Any node accepts the request, and a node in the location that has a scaling driver executes it. The number stays until an autoscale rule fires or it is outside the autoscale limits.",
-	}, func(in *unitsInput) ordered[api.Change] {
+	}, func(in *locationInput[api.UnitsOrder]) ordered[api.Change] {
 		id := r.sources.Names.LocationID(in.ID)
-		return ordered[api.Change]{"location/" + id, in.Body.Reason, nil, func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
-			return scaled.OrderUnits(ctx, id, in.Body.Units, t)
-		}}
+		return ordered[api.Change]{"location/" + id, in.Body.Reason, nil, withArgs(scaled.OrderUnits, id, in.Body.Units)}
 	})
 }
 

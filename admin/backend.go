@@ -21,22 +21,11 @@ type BackendPath struct {
 // object returns the name of the backend in package intent.
 func (p BackendPath) object() string { return "backend/" + strings.ToLower(p.Name) }
 
-type patchBackendInput struct {
+// backendInput is the input of an operation that changes a backend or its breaker.
+type backendInput[B any] struct {
 	MutationParams
 	BackendPath
-	Body api.BackendPatch
-}
-
-type tripInput struct {
-	MutationParams
-	BackendPath
-	Body api.BreakerTrip
-}
-
-type resetInput struct {
-	MutationParams
-	BackendPath
-	Body api.BreakerReset
+	Body B
 }
 
 func (r *routes) addBackends() {
@@ -68,7 +57,7 @@ func (r *routes) addBackends() {
 		method: http.MethodPatch, path: "/v1/backends/{name}", id: "patchBackend", summary: "Disable or enable a backend", role: api.Operator,
 		limited: ownerOf("backend/{name}"),
 		detail:  "Applies to every gateway and does not affect circuit breakers. Set disabled to null to remove the override.",
-	}, func(in *patchBackendInput) ordered[api.Change] {
+	}, func(in *backendInput[api.BackendPatch]) ordered[api.Change] {
 		b := in.Body
 		return r.set(setting{object: in.object(), property: "backendStatus", value: oneOf(b.Disabled, "Disabled", "Enabled"), lease: b.For, closeConnections: b.CloseConnections}, b.Reason, b.Bypass)
 	})
@@ -76,7 +65,7 @@ func (r *routes) addBackends() {
 		method: http.MethodPost, path: "/v1/breakers/{name}/trip", id: "tripBreaker", summary: "Open a backend's breaker at every gateway", role: api.Operator,
 		limited: ownerOf("backend/{name}"),
 		detail:  "The breaker stays open for the given time, and then recovers as it would after a normal trip. This also works for a backend without a circuit breaker rule.",
-	}, func(in *tripInput) ordered[api.Change] {
+	}, func(in *backendInput[api.BreakerTrip]) ordered[api.Change] {
 		b := in.Body
 		return r.set(setting{object: in.object(), property: "breaker", value: new("open"), lease: b.For}, b.Reason, b.Bypass)
 	})
@@ -84,7 +73,7 @@ func (r *routes) addBackends() {
 		method: http.MethodPost, path: "/v1/breakers/{name}/reset", id: "resetBreaker", summary: "Close a backend's breaker at every gateway", role: api.Operator,
 		limited: ownerOf("backend/{name}"),
 		detail:  "Closes the breaker, whether it was opened by failures or by an operator. It cannot trip during the given time, and afterwards its failure count starts from zero.",
-	}, func(in *resetInput) ordered[api.Change] {
+	}, func(in *backendInput[api.BreakerReset]) ordered[api.Change] {
 		b := in.Body
 		return r.set(setting{object: in.object(), property: "breaker", value: new("closed"), lease: cmp.Or(b.For, resetFor.String())}, b.Reason, b.Bypass)
 	})

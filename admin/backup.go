@@ -26,10 +26,8 @@ const (
 func (r *routes) addBackup() {
 	serve(r, spec{
 		method: http.MethodPost, path: "/v1/backup", id: "createBackup", summary: "Download a backup of the cluster's state",
-		detail: "The response is a tar.gz archive for meridian restore. Its manifest.json lists any warnings. Secrets and private keys stay encrypted.",
-		responses: map[string]*huma.Response{"200": {Description: "The backup", Content: map[string]*huma.MediaType{
-			backupType: {Schema: &huma.Schema{Type: huma.TypeString, Format: "binary"}},
-		}}},
+		detail:    "The response is a tar.gz archive for meridian restore. Its manifest.json lists any warnings. Secrets and private keys stay encrypted.",
+		responses: okResponse("The backup", backupType, &huma.Schema{Type: huma.TypeString, Format: "binary"}),
 	}, func(ctx context.Context, _ *struct{}) (*huma.StreamResponse, error) {
 		auditOf(ctx).Target = "backup"
 		write, err := r.sources.Backup.Backup(ctx)

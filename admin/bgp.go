@@ -3,9 +3,6 @@ package admin
 import (
 	"context"
 	"net/http"
-	"reflect"
-
-	"github.com/danielgtaylor/huma/v2"
 
 	"meridian/admin/api"
 )
@@ -41,15 +38,11 @@ func (r *routes) addBGP() {
 			"Returns the same result as listBGPRoutes.",
 	}, r.reportBGPSpeaker)
 
-	schema := r.huma.OpenAPI().Components.Schemas.Schema(reflect.TypeFor[api.Ready](), true, "")
 	serve(r, spec{
 		method: http.MethodGet, path: routeReadyPath + "{name}", id: "getBGPRouteReady",
 		summary: "Check whether to announce a BGP route", role: open, limited: allowed,
-		detail: "Returns 200 if the route should be announced. Otherwise it returns 503 with the reason.",
-		responses: map[string]*huma.Response{"503": {
-			Description: "The route should be withdrawn",
-			Content:     map[string]*huma.MediaType{"application/json": {Schema: schema}},
-		}},
+		detail:    "Returns 200 if the route should be announced. Otherwise it returns 503 with the reason.",
+		responses: r.notReadyResponse("The route should be withdrawn"),
 	}, r.bgpRouteReady)
 }
 

@@ -15,16 +15,11 @@ type HostPath struct {
 
 func (h HostPath) host() string { return strings.TrimSuffix(strings.ToLower(h.Host), ".") }
 
-type renewInput struct {
+// certificateInput is the input of an operation that changes a certificate.
+type certificateInput[B any] struct {
 	MutationParams
 	HostPath
-	Body *api.Reason
-}
-
-type revokeInput struct {
-	MutationParams
-	HostPath
-	Body *api.Revocation
+	Body B
 }
 
 func (r *routes) addCertificates() {
@@ -53,15 +48,14 @@ func (r *routes) addCertificates() {
 	order(r, spec{
 		method: http.MethodPost, path: "/v1/certificates/{host}/renew", id: "renewCertificate", summary: "Renew a certificate now", role: api.Operator,
 		detail: "Returns without waiting for the new certificate. The old one stays in use until the new one is issued.",
-	}, func(in *renewInput) ordered[api.Change] {
-		return ordered[api.Change]{"certificate/" + in.host(), orNone(in.Body).Reason, nil, func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
-			return certificates.RenewCertificate(ctx, in.host(), t)
-		}}
+	}, func(in *certificateInput[*api.Reason]) ordered[api.Change] {
+		do := withArg(certificates.RenewCertificate, in.host())
+		return ordered[api.Change]{"certificate/" + in.host(), orNone(in.Body).Reason, nil, do}
 	})
 	order(r, spec{
 		method: http.MethodPost, path: "/v1/certificates/{host}/revoke", id: "revokeCertificate", summary: "Revoke a certificate and order a replacement", role: api.Operator,
 		detail: "Returns when the authority has confirmed the revocation. Gateways present the revoked certificate until its replacement is issued.",
-	}, func(in *revokeInput) ordered[api.Change] {
+	}, func(in *certificateInput[*api.Revocation]) ordered[api.Change] {
 		body := orNone(in.Body)
 		return ordered[api.Change]{"certificate/" + in.host(), body.Reason, nil, func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
 			change, err := certificates.RevokeCertificate(ctx, in.host(), body, t)

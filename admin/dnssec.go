@@ -17,44 +17,36 @@ func (r *routes) addDNSSEC() {
 		method: http.MethodPost, path: "/v1/dnssec/rollover", id: "startKeyRollover", summary: "Start a DNSSEC key rollover", role: api.Admin,
 		detail: "The old key keeps signing until the parent zone has replaced its DS record and that record has expired from caches.",
 	}, func(in *orderOf[api.DNSSECRollover]) ordered[api.Change] {
-		return ordered[api.Change]{"dnssec", in.Body.Reason.Reason, in.Body.Bypass, func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
-			change, err := keys.StartRollover(ctx, in.Body.Zone, t)
-			return auditKey(ctx, change), err
-		}}
+		return keyChange(in.Body.Reason, withArg(keys.StartRollover, in.Body.Zone))
 	})
 	order(r, spec{
 		method: http.MethodPost, path: "/v1/dnssec/keys", id: "importKeys", summary: "Import DNSSEC keys", role: api.Admin,
 		detail: "If the zone already has keys, this starts a rollover to the imported ones.",
 	}, func(in *orderOf[api.DNSSECImport]) ordered[api.Change] {
-		return ordered[api.Change]{"dnssec", in.Body.Reason.Reason, in.Body.Bypass, func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
-			change, err := keys.ImportKeys(ctx, in.Body.Keys, t)
-			return auditKey(ctx, change), err
-		}}
+		return keyChange(in.Body.Reason, withArg(keys.ImportKeys, []api.DNSSECKeyFiles(in.Body.Keys)))
 	})
 	order(r, spec{
 		method: http.MethodPost, path: "/v1/dnssec/rollover/cancel", id: "cancelKeyRollover", summary: "Cancel a DNSSEC key rollover", role: api.Admin,
 		detail: "The previous key becomes current again. The new key keeps signing while resolvers may depend on it.",
 	}, func(in *orderOf[api.DNSSECRollover]) ordered[api.Change] {
-		return ordered[api.Change]{"dnssec", in.Body.Reason.Reason, in.Body.Bypass, func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
-			change, err := keys.CancelRollover(ctx, in.Body.Zone, t)
-			return auditKey(ctx, change), err
-		}}
+		return keyChange(in.Body.Reason, withArg(keys.CancelRollover, in.Body.Zone))
 	})
 	order(r, spec{
 		method: http.MethodPost, path: "/v1/dnssec/ds", id: "confirmDS", summary: "Confirm the DS record of a zone", role: api.Admin,
 		detail: "Use this if the primary cannot check the parent zone. A wrong confirmation can make validation fail.",
 	}, func(in *orderOf[api.DSConfirmation]) ordered[api.Change] {
-		return ordered[api.Change]{"dnssec", in.Body.Reason.Reason, in.Body.Bypass, func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
-			change, err := keys.ConfirmDS(ctx, in.Body, t)
-			return auditKey(ctx, change), err
-		}}
+		return keyChange(in.Body.Reason, withArg(keys.ConfirmDS, in.Body))
 	})
 }
 
-// auditKey adds the zone and the key tag of a change to the audit entry.
-func auditKey(ctx context.Context, c api.Change) api.Change {
-	if entry := auditOf(ctx); c.Object != "" {
-		entry.Target, entry.Set = c.Object, c.Property+"="+c.Value
+// keyChange describes a change of keys, whose zone and key tag are added to the audit entry.
+func keyChange(why api.Reason, do changeFunc[api.Change]) ordered[api.Change] {
+	audited := func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
+		c, err := do(ctx, t)
+		if entry := auditOf(ctx); c.Object != "" {
+			entry.Target, entry.Set = c.Object, c.Property+"="+c.Value
+		}
+		return c, err
 	}
-	return c
+	return ordered[api.Change]{"dnssec", why.Reason, why.Bypass, audited}
 }

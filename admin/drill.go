@@ -32,12 +32,6 @@ type drillReportInput struct {
 	Format string `query:"format" default:"json" enum:"json,markdown,html"`
 }
 
-// reportAnswer is a drill report in the requested format.
-type reportAnswer struct {
-	ContentType string `header:"Content-Type"`
-	Body        []byte
-}
-
 func reportResponses() map[string]*huma.Response {
 	text := &huma.MediaType{Schema: &huma.Schema{Type: huma.TypeString}}
 	return map[string]*huma.Response{"200": {Description: "The report", Content: map[string]*huma.MediaType{
@@ -65,9 +59,7 @@ func (r *routes) addDrills() {
 		limited: ownerOf("drill/{id}"),
 		detail:  "Any node accepts the request.",
 	}, func(in *abortDrillInput) ordered[api.Change] {
-		return ordered[api.Change]{"drill/" + in.ID, orNone(in.Body).Reason, nil, func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
-			return drills.AbortDrill(ctx, in.ID, t)
-		}}
+		return ordered[api.Change]{"drill/" + in.ID, orNone(in.Body).Reason, nil, withArg(drills.AbortDrill, in.ID)}
 	})
 	r.addReports()
 }
@@ -90,9 +82,9 @@ func (r *routes) addReports() {
 		method: http.MethodGet, path: "/v1/drills/{id}/report", id: "getDrillReport", summary: "Get the report of a drill",
 		limited:   ownerOf("drill/{id}"),
 		responses: reportResponses(),
-	}, func(ctx context.Context, in *drillReportInput) (*reportAnswer, error) {
+	}, func(ctx context.Context, in *drillReportInput) (*rawAnswer, error) {
 		d, err := reports.DrillReport(ctx, in.ID, in.Format)
-		return &reportAnswer{ContentType: d.ContentType, Body: d.Body}, err
+		return &rawAnswer{ContentType: d.ContentType, Body: d.Body}, err
 	})
 }
 

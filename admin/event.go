@@ -162,10 +162,7 @@ func (l *EventLog) Since(after string, limit int) ([]api.Event, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	first := l.number(after) + 1
-	oldest := uint64(1)
-	if kept := uint64(l.size); l.next > kept {
-		oldest = l.next - kept
-	}
+	oldest := l.next - uint64(len(l.ring))
 	lost := first < oldest && after != ""
 	first = max(first, oldest)
 	var out []api.Event

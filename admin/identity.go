@@ -144,11 +144,6 @@ type endSessionsInput struct {
 	Name string `path:"name" minLength:"1" maxLength:"100" doc:"ID of a session, name of a person, or * for all sessions"`
 }
 
-type logoutInput struct {
-	MutationParams
-	ReasonInput
-}
-
 func (r *routes) addSessions() {
 	identities := r.sources.Identities
 	add(r, spec{
@@ -161,15 +156,12 @@ func (r *routes) addSessions() {
 		method: http.MethodDelete, path: "/v1/sessions/{name}", id: "endSessions", summary: "End sessions on all nodes",
 		role: api.Admin,
 	}, func(in *endSessionsInput) ordered[api.Change] {
-		end := func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
-			return r.endSessions(ctx, in.Name, t)
-		}
-		return ordered[api.Change]{"session/" + in.Name, in.Reason, in.Bypass, end}
+		return ordered[api.Change]{"session/" + in.Name, in.Reason, in.Bypass, withArg(r.endSessions, in.Name)}
 	})
 	order(r, spec{
 		method: http.MethodDelete, path: ownSessionPath, id: "endOwnSession", summary: "End the caller's session",
 		role: api.Viewer, limited: allowed,
-	}, func(in *logoutInput) ordered[api.Change] {
+	}, func(in *bodilessInput) ordered[api.Change] {
 		return ordered[api.Change]{"session", in.Reason, in.Bypass, r.endOwnSession}
 	})
 }

@@ -81,10 +81,8 @@ func (r *routes) addLatency() {
 	serve(r, spec{
 		method: http.MethodGet, path: "/v1/latency/export", id: "exportLatency", summary: "Export the learned table as CSV",
 		detail: "The result can be used as geo.latency. It omits times with too few samples, and is limited to the 20,000 busiest networks and 6 MiB.",
-		responses: map[string]*huma.Response{"200": {
-			Description: "Rows of client, location, ms, samples and updated",
-			Content:     map[string]*huma.MediaType{"text/csv": {Schema: &huma.Schema{Type: huma.TypeString}}},
-		}},
+		responses: okResponse("Rows of client, location, ms, samples and updated",
+			"text/csv", &huma.Schema{Type: huma.TypeString}),
 	}, func(ctx context.Context, in *exportLatencyInput) (*csvResponse, error) {
 		e, err := table.ExportLatency(ctx, in.All)
 		return &csvResponse{ContentType: "text/csv; charset=utf-8", OmittedRows: e.OmittedRows, Body: []byte(e.CSV)}, err

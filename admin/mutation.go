@@ -52,13 +52,34 @@ type orderOf[B any] struct {
 	Body B
 }
 
+// bodilessInput is the input of a mutating operation that has neither a body nor a path parameter.
+type bodilessInput struct {
+	MutationParams
+	ReasonInput
+}
+
 // ordered describes a requested change: its object, its reason and the function that
 // executes it.
 type ordered[O outcome] struct {
 	target string // object, such as location/westus2
 	reason string
 	bypass []string
-	do     func(context.Context, api.ChangeOptions) (O, error)
+	do     changeFunc[O]
+}
+
+// changeFunc executes a change.
+type changeFunc[O any] = func(context.Context, api.ChangeOptions) (O, error)
+
+// withArg binds the argument of a source's method.
+func withArg[A, O any](method func(context.Context, A, api.ChangeOptions) (O, error), a A) changeFunc[O] {
+	return func(ctx context.Context, t api.ChangeOptions) (O, error) { return method(ctx, a, t) }
+}
+
+// withArgs is like withArg, for a method with two arguments.
+func withArgs[A, B, O any](
+	method func(context.Context, A, B, api.ChangeOptions) (O, error), a A, b B,
+) changeFunc[O] {
+	return func(ctx context.Context, t api.ChangeOptions) (O, error) { return method(ctx, a, b, t) }
 }
 
 // run validates the common parameters of a change, records them for the audit log and

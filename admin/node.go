@@ -31,9 +31,7 @@ func (r *routes) addNodes() {
 	order(r, spec{
 		method: http.MethodDelete, path: "/v1/nodes/{id}", id: "forgetNode", summary: "Remove a node from the cluster", role: api.Admin,
 	}, func(in *forgetInput) ordered[api.Change] {
-		return ordered[api.Change]{"node/" + in.ID, in.Reason, in.Bypass, func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
-			return nodes.ForgetNode(ctx, in.ID, t)
-		}}
+		return ordered[api.Change]{"node/" + in.ID, in.Reason, in.Bypass, withArg(nodes.ForgetNode, in.ID)}
 	})
 	order(r, spec{
 		method: http.MethodPost, path: "/v1/nodes/{id}/discard", id: "discardNode", summary: "Discard the records of a compromised node",
@@ -51,9 +49,7 @@ func (r *routes) addNodes() {
 		detail: "Starts a new term. The previous primary does not have to be reachable, and steps down when it learns of the new term.",
 	}, func(in *orderOf[api.PromoteOrder]) ordered[api.Change] {
 		b := in.Body
-		return ordered[api.Change]{"node/" + b.Node, b.Reason, b.Bypass, func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
-			return nodes.Promote(ctx, b.Node, t)
-		}}
+		return ordered[api.Change]{"node/" + b.Node, b.Reason, b.Bypass, withArg(nodes.Promote, b.Node)}
 	})
 	add(r, spec{
 		method: http.MethodGet, path: "/v1/cluster", id: "getCluster", summary: "Get this node's view of the cluster and the gossip keys",

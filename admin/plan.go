@@ -89,18 +89,14 @@ func (r *routes) addPlanWrites() {
 		method: http.MethodPost, path: "/v1/plan/rollback", id: "rollBackPlan", summary: "Roll back to an earlier plan", role: api.Admin,
 	}, func(in *orderOf[api.RollbackOrder]) ordered[api.Change] {
 		b := in.Body
-		return ordered[api.Change]{"plan", b.Reason, b.Bypass, func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
-			return writer.RollbackPlan(ctx, b.To, t)
-		}}
+		return ordered[api.Change]{"plan", b.Reason, b.Bypass, withArg(writer.RollbackPlan, b.To)}
 	})
 	order(r, spec{
 		method: http.MethodPost, path: "/v1/plan/dismiss", id: "dismissPlan", summary: "Stop reporting a superseded plan", role: api.Admin,
 		detail: "Keeps the current plan under a new version and ends the problem plan_superseded on all nodes. The superseded plan stays in the history.",
 	}, func(in *orderOf[api.DismissRequest]) ordered[api.Change] {
 		b := in.Body
-		return ordered[api.Change]{"plan", b.Reason, nil, func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
-			return writer.DismissPlan(ctx, b.Version, t)
-		}}
+		return ordered[api.Change]{"plan", b.Reason, nil, withArg(writer.DismissPlan, b.Version)}
 	})
 }
 
@@ -132,12 +128,6 @@ type removeLocationInput struct {
 	Now bool `query:"now" doc:"Remove the location without waiting for its traffic to stop"`
 }
 
-type scaleInput struct {
-	MutationParams
-	LocationPath
-	Body api.Sku
-}
-
 func (r *routes) addPlanEdits() {
 	writer := r.sources.PlanEdit
 	order(r, spec{
@@ -164,17 +154,15 @@ func (r *routes) addPlanEdits() {
 		detail: "Disables the location, waits until it no longer receives traffic, and then deletes it. Its nodes become unassigned.",
 	}, func(in *removeLocationInput) ordered[api.Change] {
 		id := r.sources.Names.LocationID(in.ID)
-		return ordered[api.Change]{"location/" + id, in.Reason, in.Bypass, func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
-			return writer.EditPlan(ctx, api.PlanEdit{Remove: id, Now: in.Now}, "", t)
-		}}
+		do := withArgs(writer.EditPlan, api.PlanEdit{Remove: id, Now: in.Now}, "")
+		return ordered[api.Change]{"location/" + id, in.Reason, in.Bypass, do}
 	})
 	order(r, spec{
 		method: http.MethodPut, path: "/v1/locations/{id}/sku", id: "scaleLocation", summary: "Set the expected number of nodes in a location", role: api.Admin,
-	}, func(in *scaleInput) ordered[api.Change] {
+	}, func(in *locationInput[api.Sku]) ordered[api.Change] {
 		id := r.sources.Names.LocationID(in.ID)
-		return ordered[api.Change]{"location/" + id, in.Body.Reason, nil, func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
-			return writer.EditPlan(ctx, api.PlanEdit{Scale: id, To: in.Body.Capacity}, "", t)
-		}}
+		do := withArgs(writer.EditPlan, api.PlanEdit{Scale: id, To: in.Body.Capacity}, "")
+		return ordered[api.Change]{"location/" + id, in.Body.Reason, nil, do}
 	})
 }
 

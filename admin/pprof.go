@@ -21,25 +21,18 @@ type pprofInput struct {
 	Seconds int    `query:"seconds" default:"10" minimum:"1" maximum:"20" doc:"Duration of a CPU profile; ignored for other kinds"`
 }
 
-type pprofResponse struct {
-	ContentType string `header:"Content-Type"`
-	Body        []byte
-}
-
 // addPprof serves the runtime profiles. go tool pprof cannot send a token, so where one is needed,
 // download the profile with another client first.
 func (r *routes) addPprof() {
 	serve(r, spec{
 		method: http.MethodGet, path: "/debug/pprof/{name}", id: "getPprof", summary: "Download a runtime profile of this node",
-		detail: "The response is a profile for go tool pprof. Only one CPU profile can be recorded at a time.",
-		role:   api.Admin,
-		responses: map[string]*huma.Response{"200": {Description: "The profile", Content: map[string]*huma.MediaType{
-			pprofType: {Schema: &huma.Schema{Type: huma.TypeString, Format: "binary"}},
-		}}},
-	}, func(ctx context.Context, in *pprofInput) (*pprofResponse, error) {
+		detail:    "The response is a profile for go tool pprof. Only one CPU profile can be recorded at a time.",
+		role:      api.Admin,
+		responses: okResponse("The profile", pprofType, &huma.Schema{Type: huma.TypeString, Format: "binary"}),
+	}, func(ctx context.Context, in *pprofInput) (*rawAnswer, error) {
 		var out bytes.Buffer
 		err := r.writePprof(ctx, &out, in)
-		return &pprofResponse{ContentType: pprofType, Body: out.Bytes()}, err
+		return &rawAnswer{ContentType: pprofType, Body: out.Bytes()}, err
 	})
 }
 

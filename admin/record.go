@@ -38,16 +38,14 @@ func (r *routes) addRecords() {
 		method: http.MethodPut, path: "/v1/records/{name}", id: "setRecord", summary: "Set a temporary TXT record", role: api.RecordWriter,
 		detail: "All name servers serve the record alongside those in the plan until it expires. A name can have several records.",
 	}, func(in *setRecordInput) ordered[api.Change] {
-		return ordered[api.Change]{"record/" + in.Name, in.Body.Reason, nil, func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
-			return records.SetRecord(ctx, in.Name, in.Body, t)
-		}}
+		do := withArgs(records.SetRecord, in.Name, in.Body)
+		return ordered[api.Change]{"record/" + in.Name, in.Body.Reason, nil, do}
 	})
 	order(r, spec{
 		method: http.MethodDelete, path: "/v1/records/{name}", id: "deleteRecord", summary: "Delete a temporary TXT record", role: api.RecordWriter,
 	}, func(in *deleteRecordInput) ordered[api.Change] {
-		return ordered[api.Change]{"record/" + in.Name, in.Reason, in.Bypass, func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
-			return records.DeleteRecord(ctx, in.Name, in.Text, t)
-		}}
+		do := withArgs(records.DeleteRecord, in.Name, in.Text)
+		return ordered[api.Change]{"record/" + in.Name, in.Reason, in.Bypass, do}
 	})
 	r.addChallenges()
 }
@@ -60,24 +58,24 @@ func (r *routes) addChallenges() {
 		method: http.MethodPost, path: "/v1/httpreq/present", id: "presentChallenge", summary: "Set the record of an ACME challenge", role: api.RecordWriter,
 		detail: "For clients that speak the protocol of lego's httpreq provider or Caddy's acmeproxy module.",
 	}, func(in *orderOf[api.Challenge]) ordered[api.ChallengeChange] {
-		return ordered[api.ChallengeChange]{"record/" + strings.TrimSuffix(in.Body.FQDN, "."), "", nil, func(ctx context.Context, t api.ChangeOptions) (api.ChallengeChange, error) {
-			change, err := records.SetRecord(ctx, in.Body.FQDN, api.RecordOrder{Text: in.Body.Value, TTL: new(challengeTTL)}, t)
-			return challengeChange(change, in.Body), err
-		}}
+		record := api.RecordOrder{Text: in.Body.Value, TTL: new(challengeTTL)}
+		return challengeChange(in.Body, withArgs(records.SetRecord, in.Body.FQDN, record))
 	})
 	order(r, spec{
 		method: http.MethodPost, path: "/v1/httpreq/cleanup", id: "cleanUpChallenge", summary: "Delete the record of an ACME challenge", role: api.RecordWriter,
 	}, func(in *orderOf[api.Challenge]) ordered[api.ChallengeChange] {
-		return ordered[api.ChallengeChange]{"record/" + strings.TrimSuffix(in.Body.FQDN, "."), "", nil, func(ctx context.Context, t api.ChangeOptions) (api.ChallengeChange, error) {
-			change, err := records.DeleteRecord(ctx, in.Body.FQDN, in.Body.Value, t)
-			return challengeChange(change, in.Body), err
-		}}
+		return challengeChange(in.Body, withArgs(records.DeleteRecord, in.Body.FQDN, in.Body.Value))
 	})
 }
 
-func challengeChange(change api.Change, c api.Challenge) api.ChallengeChange {
-	change.Value = c.Value
-	return api.ChallengeChange{Change: change, FQDN: c.FQDN}
+// challengeChange describes a change whose response repeats the challenge.
+func challengeChange(c api.Challenge, do changeFunc[api.Change]) ordered[api.ChallengeChange] {
+	repeating := func(ctx context.Context, t api.ChangeOptions) (api.ChallengeChange, error) {
+		change, err := do(ctx, t)
+		change.Value = c.Value
+		return api.ChallengeChange{Change: change, FQDN: c.FQDN}, err
+	}
+	return ordered[api.ChallengeChange]{target: "record/" + strings.TrimSuffix(c.FQDN, "."), do: repeating}
 }
 
 // challengeTTL is the TTL of challenge records in seconds. It is short so that

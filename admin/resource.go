@@ -81,9 +81,7 @@ func (r *routes) addResources() {
 		if changes := in.Body.Changes; len(changes) == 1 {
 			target = changes[0].Kind + "/" + changes[0].Name
 		}
-		return ordered[api.Change]{target, in.Reason, in.Bypass, func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
-			return r.sources.Resources.EditResources(ctx, in.Body, t)
-		}}
+		return ordered[api.Change]{target, in.Reason, in.Bypass, withArg(r.sources.Resources.EditResources, in.Body)}
 	})
 }
 

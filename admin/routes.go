@@ -216,6 +216,18 @@ func (r *routes) operation(s spec) huma.Operation {
 // answer is a 200 response with a JSON body.
 type answer[T any] struct{ Body T }
 
+// rawAnswer is a 200 response whose body is already encoded.
+type rawAnswer struct {
+	ContentType string `header:"Content-Type"`
+	Body        []byte
+}
+
+// okResponse documents a 200 response that has one media type.
+func okResponse(description, mediaType string, schema *huma.Schema) map[string]*huma.Response {
+	content := map[string]*huma.MediaType{mediaType: {Schema: schema}}
+	return map[string]*huma.Response{"200": {Description: description, Content: content}}
+}
+
 type limitInput struct {
 	Limit int `query:"limit" default:"100" minimum:"1" maximum:"1000" doc:"Maximum number of entries to return"`
 }
@@ -280,29 +292,18 @@ func finishDocument(doc *huma.OpenAPI) {
 	}
 	for _, schema := range doc.Components.Schemas.Map() {
 		for _, p := range schema.Properties {
-			allowNull(p)
+			if p.Nullable && len(p.Enum) > 0 { // an enum applies to null too
+				p.Enum = append(p.Enum, nil)
+			}
 		}
 	}
-	text := &huma.Schema{Type: huma.TypeString}
 	doc.AddOperation(&huma.Operation{
 		OperationID: "getMetrics", Method: http.MethodGet, Path: "/metrics", Summary: "Metrics", Extensions: map[string]any{roleExtension: string(api.Viewer), limitedExtension: denied},
 		Description: "Returns this node's metrics in the Prometheus format that the client accepts. No authentication is needed over loopback or the Unix socket.",
-		Responses: map[string]*huma.Response{"200": {
-			Description: "Metrics", Content: map[string]*huma.MediaType{"text/plain": {Schema: text}},
-		}},
+		Responses:   okResponse("Metrics", "text/plain", &huma.Schema{Type: huma.TypeString}),
 	})
 	doc.AddOperation(&huma.Operation{
 		OperationID: "getOpenAPI", Method: http.MethodGet, Path: "/openapi.json", Summary: "Get this OpenAPI document", Extensions: map[string]any{roleExtension: string(api.Viewer), limitedExtension: allowed},
-		Responses: map[string]*huma.Response{"200": {
-			Description: "OpenAPI 3.1", Content: map[string]*huma.MediaType{"application/openapi+json": {Schema: &huma.Schema{Type: huma.TypeObject}}},
-		}},
+		Responses: okResponse("OpenAPI 3.1", "application/openapi+json", &huma.Schema{Type: huma.TypeObject}),
 	})
-}
-
-// allowNull adds null to the allowed values of a property that may be null,
-// because an enum applies to null too.
-func allowNull(p *huma.Schema) {
-	if p.Nullable && len(p.Enum) > 0 {
-		p.Enum = append(p.Enum, nil)
-	}
 }

@@ -20,16 +20,11 @@ type NamePath struct {
 	Name string `path:"name" minLength:"1" maxLength:"64" pattern:"^[A-Za-z0-9][A-Za-z0-9._-]*$"`
 }
 
-type setSecretInput struct {
+// namedInput is the input of an operation that changes a secret or a subscription.
+type namedInput[B any] struct {
 	MutationParams
 	NamePath
-	Body api.SecretValue
-}
-
-type rotateSecretInput struct {
-	MutationParams
-	NamePath
-	Body *api.Reason
+	Body B
 }
 
 type deleteInput struct {
@@ -50,7 +45,7 @@ func (r *routes) addSecrets() {
 	order(r, spec{
 		method: http.MethodPut, path: "/v1/secrets/{name}", id: "setSecret", summary: "Set a secret", role: api.Admin,
 		limited: ownerOf("secret/{name}"),
-	}, func(in *setSecretInput) ordered[api.Change] {
+	}, func(in *namedInput[api.SecretValue]) ordered[api.Change] {
 		return ordered[api.Change]{"secret/" + in.Name, in.Body.Reason, nil, func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
 			if n := len(in.Body.Value); n < 1 || n > maxSecret {
 				return api.Change{}, api.Errorf(api.Invalid, "the value has %d bytes, but must have between 1 and %d", n, maxSecret)
@@ -62,28 +57,23 @@ func (r *routes) addSecrets() {
 		method: http.MethodPost, path: "/v1/secrets/{name}/rotate", id: "rotateSecret", summary: "Replace a secret with a random value", role: api.Admin,
 		limited: ownerOf("secret/{name}"),
 		detail:  "The value is returned only in this response.",
-	}, func(in *rotateSecretInput) ordered[api.Change] {
-		return ordered[api.Change]{"secret/" + in.Name, orNone(in.Body).Reason, nil, func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
-			return secrets.SetSecret(ctx, in.Name, nil, t)
-		}}
+	}, func(in *namedInput[*api.Reason]) ordered[api.Change] {
+		do := withArgs(secrets.SetSecret, in.Name, nil)
+		return ordered[api.Change]{"secret/" + in.Name, orNone(in.Body).Reason, nil, do}
 	})
 	order(r, spec{
 		method: http.MethodPost, path: "/v1/secrets/{name}/rollback", id: "rollBackSecret", role: api.Admin,
 		summary: "Restore the previous value of a secret", limited: ownerOf("secret/{name}"),
-	}, func(in *rotateSecretInput) ordered[api.Change] {
-		rollBack := func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
-			return secrets.RollbackSecret(ctx, in.Name, t)
-		}
-		return ordered[api.Change]{"secret/" + in.Name, orNone(in.Body).Reason, nil, rollBack}
+	}, func(in *namedInput[*api.Reason]) ordered[api.Change] {
+		do := withArg(secrets.RollbackSecret, in.Name)
+		return ordered[api.Change]{"secret/" + in.Name, orNone(in.Body).Reason, nil, do}
 	})
 	order(r, spec{
 		method: http.MethodDelete, path: "/v1/secrets/{name}", id: "deleteSecret", summary: "Delete a secret", role: api.Admin,
 		limited: ownerOf("secret/{name}"),
 		detail:  "Fails with 409 if the plan refers to the secret.",
 	}, func(in *deleteInput) ordered[api.Change] {
-		return ordered[api.Change]{"secret/" + in.Name, in.Reason, in.Bypass, func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
-			return secrets.DeleteSecret(ctx, in.Name, t)
-		}}
+		return ordered[api.Change]{"secret/" + in.Name, in.Reason, in.Bypass, withArg(secrets.DeleteSecret, in.Name)}
 	})
 }
 
@@ -99,16 +89,12 @@ func (r *routes) addTokens() {
 		method: http.MethodPost, path: "/v1/tokens", id: "addToken", summary: "Create a bearer token", role: api.Admin, unkept: true,
 		detail: "The token is returned only in this response. A retry with the same Idempotency-Key does not return it again.",
 	}, func(in *orderOf[api.TokenOrder]) ordered[api.NewToken] {
-		return ordered[api.NewToken]{"token/" + in.Body.Name, in.Body.Reason, nil, func(ctx context.Context, t api.ChangeOptions) (api.NewToken, error) {
-			return r.addToken(ctx, in.Body, t)
-		}}
+		return ordered[api.NewToken]{"token/" + in.Body.Name, in.Body.Reason, nil, withArg(r.addToken, in.Body)}
 	})
 	order(r, spec{
 		method: http.MethodDelete, path: "/v1/tokens/{name}", id: "deleteToken", summary: "Delete a bearer token", role: api.Admin,
 	}, func(in *deleteInput) ordered[api.Change] {
-		return ordered[api.Change]{"token/" + in.Name, in.Reason, in.Bypass, func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
-			return tokens.DeleteToken(ctx, in.Name, t)
-		}}
+		return ordered[api.Change]{"token/" + in.Name, in.Reason, in.Bypass, withArg(tokens.DeleteToken, in.Name)}
 	})
 }
 

@@ -28,12 +28,6 @@ type loadReportInput struct {
 	Body     api.LoadReport
 }
 
-type patchProfileSteeringInput struct {
-	MutationParams
-	Profile string `path:"profile" minLength:"1" maxLength:"253" doc:"Profile name, relative to the zone or in full" example:"shop"`
-	Body    api.SteeringPatch
-}
-
 func (r *routes) addSteering() {
 	r.addSteeringStop()
 	add(r, spec{
@@ -74,7 +68,7 @@ func (r *routes) addSteeringStop() {
 		limited: ownerOf("profile/{profile}"),
 		summary: "Stop or resume automatic steering for one profile",
 		detail:  effect + "A profile that is resumed stays stopped while steering is stopped for all profiles.",
-	}, func(in *patchProfileSteeringInput) ordered[api.Change] {
+	}, func(in *profileChangeInput[api.SteeringPatch]) ordered[api.Change] {
 		return r.setSteering("profileSteering/"+in.Profile, in.Body)
 	})
 }

@@ -7,13 +7,6 @@ import (
 	"meridian/admin/api"
 )
 
-// subscriptionInput is the input of an operation that changes an existing subscription.
-type subscriptionInput[B any] struct {
-	MutationParams
-	NamePath
-	Body B
-}
-
 func (r *routes) addSubscriptions() {
 	const shownOnce = "Generated keys are returned only in this response. The result is not stored for a retry with the same Idempotency-Key."
 	store := r.sources.Subscriptions
@@ -29,38 +22,33 @@ func (r *routes) addSubscriptions() {
 		method: http.MethodPost, path: "/v1/subscriptions", id: "createSubscription", summary: "Create a subscription", role: api.Admin,
 		unkept: true, detail: shownOnce,
 	}, func(in *orderOf[api.NewSubscription]) ordered[api.SubscriptionKeys] {
-		return ordered[api.SubscriptionKeys]{"subscription/" + in.Body.Name, in.Body.Reason, nil, func(ctx context.Context, t api.ChangeOptions) (api.SubscriptionKeys, error) {
-			return store.CreateSubscription(ctx, in.Body, t)
-		}}
+		do := withArg(store.CreateSubscription, in.Body)
+		return ordered[api.SubscriptionKeys]{"subscription/" + in.Body.Name, in.Body.Reason, nil, do}
 	})
 	order(r, spec{
 		method: http.MethodPatch, path: "/v1/subscriptions/{name}", id: "updateSubscription", summary: "Change a subscription", role: api.Admin,
-	}, func(in *subscriptionInput[api.SubscriptionSettings]) ordered[api.Change] {
-		return ordered[api.Change]{"subscription/" + in.Name, in.Body.Reason, nil, func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
-			return store.UpdateSubscription(ctx, in.Name, in.Body, t)
-		}}
+	}, func(in *namedInput[api.SubscriptionSettings]) ordered[api.Change] {
+		do := withArgs(store.UpdateSubscription, in.Name, in.Body)
+		return ordered[api.Change]{"subscription/" + in.Name, in.Body.Reason, nil, do}
 	})
 	order(r, spec{
 		method: http.MethodPost, path: "/v1/subscriptions/{name}/suspend", id: "suspendSubscription", summary: "Suspend a subscription", role: api.Operator,
 		detail: "Both keys are refused until an admin sets the state to active.",
-	}, func(in *subscriptionInput[*api.Reason]) ordered[api.Change] {
-		return ordered[api.Change]{"subscription/" + in.Name, orNone(in.Body).Reason, orNone(in.Body).Bypass, func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
-			return store.UpdateSubscription(ctx, in.Name, api.SubscriptionSettings{State: "suspended"}, t)
-		}}
+	}, func(in *namedInput[*api.Reason]) ordered[api.Change] {
+		do := withArgs(store.UpdateSubscription, in.Name, api.SubscriptionSettings{State: "suspended"})
+		return ordered[api.Change]{"subscription/" + in.Name, orNone(in.Body).Reason, orNone(in.Body).Bypass, do}
 	})
 	order(r, spec{
 		method: http.MethodPost, path: "/v1/subscriptions/{name}/rotate", id: "rotateSubscriptionKey", summary: "Replace one key of a subscription", role: api.Admin,
 		unkept: true, detail: "The other key stays valid. " + shownOnce,
-	}, func(in *subscriptionInput[api.KeyRotation]) ordered[api.SubscriptionKeys] {
-		return ordered[api.SubscriptionKeys]{"subscription/" + in.Name, in.Body.Reason, nil, func(ctx context.Context, t api.ChangeOptions) (api.SubscriptionKeys, error) {
-			return store.RotateSubscriptionKey(ctx, in.Name, in.Body, t)
-		}}
+	}, func(in *namedInput[api.KeyRotation]) ordered[api.SubscriptionKeys] {
+		do := withArgs(store.RotateSubscriptionKey, in.Name, in.Body)
+		return ordered[api.SubscriptionKeys]{"subscription/" + in.Name, in.Body.Reason, nil, do}
 	})
 	order(r, spec{
 		method: http.MethodDelete, path: "/v1/subscriptions/{name}", id: "deleteSubscription", summary: "Delete a subscription", role: api.Admin,
 	}, func(in *deleteInput) ordered[api.Change] {
-		return ordered[api.Change]{"subscription/" + in.Name, in.Reason, in.Bypass, func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
-			return store.DeleteSubscription(ctx, in.Name, t)
-		}}
+		do := withArg(store.DeleteSubscription, in.Name)
+		return ordered[api.Change]{"subscription/" + in.Name, in.Reason, in.Bypass, do}
 	})
 }

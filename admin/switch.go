@@ -16,10 +16,11 @@ const longestFreeze = 24 * time.Hour
 // longestRamp limits the gradual return of a location.
 const longestRamp = 7 * 24 * time.Hour
 
-type patchLocationInput struct {
+// locationInput is the input of an operation that changes a location.
+type locationInput[B any] struct {
 	MutationParams
 	LocationPath
-	Body api.LocationPatch
+	Body B
 }
 
 type patchProfileLocationInput struct {
@@ -48,16 +49,11 @@ type patchTargetInput struct {
 	Body api.TargetPatch
 }
 
-type thawInput struct {
-	MutationParams
-	ReasonInput
-}
-
 func (r *routes) addSwitches() {
 	order(r, spec{
 		method: http.MethodPatch, path: "/v1/locations/{id}", id: "patchLocation", summary: "Disable or enable a location", role: api.Operator,
 		detail: "Any node accepts the request. Setting disableGateway to false removes the override, or adds an enabling override if the plan disables the location. Setting it to null always removes the override.",
-	}, func(in *patchLocationInput) ordered[api.Change] {
+	}, func(in *locationInput[api.LocationPatch]) ordered[api.Change] {
 		return r.setLocation("", r.sources.Names.LocationID(in.ID), in.Body)
 	})
 	order(r, spec{
@@ -128,7 +124,7 @@ func (r *routes) addFreeze() {
 	})
 	order(r, spec{
 		method: http.MethodDelete, path: "/v1/freeze", id: "thaw", summary: "Resume automatic failover", role: api.Operator,
-	}, func(in *thawInput) ordered[api.Change] {
+	}, func(in *bodilessInput) ordered[api.Change] {
 		return r.set(setting{object: "service", property: "frozen"}, in.Reason, in.Bypass)
 	})
 }

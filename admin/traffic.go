@@ -41,7 +41,7 @@ func (r *routes) traffic(ctx context.Context, in *TrafficParams) (api.Traffic, e
 	return r.sources.Incidents.PastTraffic(ctx, q)
 }
 
-func (r *routes) incidentReport(ctx context.Context, in *incidentReportInput) (*reportAnswer, error) {
+func (r *routes) incidentReport(ctx context.Context, in *incidentReportInput) (*rawAnswer, error) {
 	q, err := r.trafficQuery(ctx, in.TrafficParams)
 	if err != nil {
 		return nil, err
@@ -51,7 +51,7 @@ func (r *routes) incidentReport(ctx context.Context, in *incidentReportInput) (*
 	}
 	q.Visible = func(e *api.Event) bool { return !isLimited(ctx) || r.ownsEvent(ctx, e) }
 	report, err := r.sources.Incidents.IncidentReport(ctx, q, in.Format)
-	return &reportAnswer{ContentType: report.ContentType, Body: report.Body}, err
+	return &rawAnswer{ContentType: report.ContentType, Body: report.Body}, err
 }
 
 func (r *routes) addTraffic() {

@@ -17,6 +17,13 @@ type readyAnswer struct {
 	Body   api.Ready
 }
 
+// notReadyResponse documents a readyAnswer with status 503.
+func (r *routes) notReadyResponse(description string) map[string]*huma.Response {
+	schema := r.huma.OpenAPI().Components.Schemas.Schema(reflect.TypeFor[api.Ready](), true, "")
+	content := map[string]*huma.MediaType{"application/json": {Schema: schema}}
+	return map[string]*huma.Response{"503": {Description: description, Content: content}}
+}
+
 func (r *routes) addStatus() {
 	add(r, spec{
 		method: http.MethodGet, path: "/healthz", id: "getAlive", summary: "Check that the process is alive", role: open,
@@ -34,15 +41,11 @@ func (r *routes) addStatus() {
 		return r.ownStatus(ctx, s), err
 	})
 
-	schema := r.huma.OpenAPI().Components.Schemas.Schema(reflect.TypeFor[api.Ready](), true, "")
 	serve(r, spec{
 		method: http.MethodGet, path: "/readyz", id: "getReady", summary: "Check that the node is ready", role: open,
-		limited: allowed,
-		detail:  "Returns 200 if the node has a plan and its name server is listening on at least one address. Otherwise it returns 503 with the reasons.",
-		responses: map[string]*huma.Response{"503": {
-			Description: "The node has no plan or is not listening",
-			Content:     map[string]*huma.MediaType{"application/json": {Schema: schema}},
-		}},
+		limited:   allowed,
+		detail:    "Returns 200 if the node has a plan and its name server is listening on at least one address. Otherwise it returns 503 with the reasons.",
+		responses: r.notReadyResponse("The node has no plan or is not listening"),
 	}, func(context.Context, *struct{}) (*readyAnswer, error) {
 		out := &readyAnswer{Status: http.StatusOK, Body: r.sources.Readiness.Ready()}
 		if !out.Body.Ready {

@@ -217,6 +217,12 @@ func (c *Client) RenewCertificate(ctx context.Context, host string, t api.Change
 	return c.change(ctx, http.MethodPost, "/v1/certificates/"+url.PathEscape(host)+"/renew", api.Reason{Reason: t.Reason}, t)
 }
 
+// RevokeCertificate revokes the certificate for a host and orders a replacement.
+func (c *Client) RevokeCertificate(ctx context.Context, host string, r api.Revocation, t api.ChangeOptions) (api.Change, error) {
+	r.Reason = t.Reason
+	return c.change(ctx, http.MethodPost, "/v1/certificates/"+url.PathEscape(host)+"/revoke", r, t)
+}
+
 // Scalings lists the scaling operations of a location, newest first. An empty location
 // selects all locations, and a limit of 0 uses the server's default.
 func (c *Client) Scalings(ctx context.Context, location string, limit int) (api.Scalings, error) {

@@ -44,15 +44,12 @@ func parseServer(name string, o Options, secure *tls.Config) (*server, error) {
 	if o.Token != "" && u.Scheme == "http" && !api.IsLoopback(u.Hostname()) {
 		return nil, fmt.Errorf("refusing to send a token to %q over plain HTTP; use https://, a loopback address or a Unix socket", name)
 	}
-	network := "tcp"
-	if socket != "" {
-		network = "unix"
-	}
+
 	return &server{
 		name:   name,
 		socket: socket != "",
 		prefix: strings.TrimSuffix(u.String(), "/"),
-		http:   &http.Client{Transport: transport(network, socket, o.Connect, secure), CheckRedirect: noRedirects},
+		http:   &http.Client{Transport: transport(socket, o.Connect, secure), CheckRedirect: noRedirects},
 	}, nil
 }
 
@@ -82,16 +79,16 @@ func parseURL(s string) (u *url.URL, socket string, err error) {
 // sends.
 func noRedirects(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 
-// transport returns an HTTP transport with the given connect timeout. If fixed is not
-// empty, it dials that address instead of the one in the URL. It never uses a proxy.
-func transport(network, fixed string, connect time.Duration, secure *tls.Config) *http.Transport {
+// transport returns an HTTP transport with the given connect timeout. If socket is not
+// empty, it dials that path instead of the one in the URL. It never uses a proxy.
+func transport(socket string, connect time.Duration, secure *tls.Config) *http.Transport {
 	dialer := &net.Dialer{Timeout: connect}
 	return &http.Transport{
 		DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
-			if fixed != "" {
-				address = fixed
+			if socket != "" {
+				return dialer.DialContext(ctx, "unix", socket)
 			}
-			return dialer.DialContext(ctx, network, address)
+			return dialer.DialContext(ctx, "tcp", address)
 		},
 		TLSClientConfig:        secure,
 		TLSHandshakeTimeout:    5 * time.Second,
