@@ -71,16 +71,11 @@ func makePrivateDir(dir string) error {
 	if err != nil {
 		return fmt.Errorf("checking the demo's socket directory: %w", err)
 	}
-	if !info.IsDir() || info.Mode().Perm() != 0o700 || !ownedByUser(info) {
+	owner, known := info.Sys().(*syscall.Stat_t)
+	if !info.IsDir() || info.Mode().Perm() != 0o700 || !known || int(owner.Uid) != os.Getuid() {
 		return fmt.Errorf("%s must be a directory that you own, with mode 0700; its mode is %s", dir, info.Mode())
 	}
 	return nil
-}
-
-// ownedByUser reports whether a file belongs to this user.
-func ownedByUser(info os.FileInfo) bool {
-	owner, ok := info.Sys().(*syscall.Stat_t)
-	return ok && int(owner.Uid) == os.Getuid()
 }
 
 // serve handles requests until shutdown. Stopping or starting a node runs to completion
@@ -159,7 +154,9 @@ func Command(ctx context.Context, runtime string, dnsPort int, action, location 
 	if runtime == "" {
 		runtime = RuntimeDir()
 	}
-	transport := socketTransport(socketPath(runtime, dnsPort))
+	transport := &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+		return (&net.Dialer{Timeout: time.Second}).DialContext(ctx, "unix", socketPath(runtime, dnsPort))
+	}}
 	defer transport.CloseIdleConnections()
 	target := "http://demo/" + action + "?" + url.Values{"location": {location}}.Encode()
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, target, http.NoBody)
@@ -172,16 +169,6 @@ func Command(ctx context.Context, runtime string, dnsPort int, action, location 
 	}
 	defer func() { _ = resp.Body.Close() }() // read only
 	return copyReport(resp, w)
-}
-
-// socketTransport sends HTTP over a unix socket.
-func socketTransport(path string) *http.Transport {
-	return &http.Transport{
-		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-			d := net.Dialer{Timeout: time.Second}
-			return d.DialContext(ctx, "unix", path)
-		},
-	}
 }
 
 // connectError explains why a demo could not be reached.

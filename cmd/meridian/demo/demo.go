@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -181,13 +182,7 @@ const readyTimeout = 2 * time.Minute
 
 // runningSites lists the sites whose node is running.
 func (d *Demo) runningSites() []*site {
-	var out []*site
-	for _, s := range d.sites {
-		if s.node.alive() {
-			out = append(out, s)
-		}
-	}
-	return out
+	return slices.DeleteFunc(slices.Clone(d.sites), func(s *site) bool { return !s.node.alive() })
 }
 
 // poll calls holds at the given interval until it returns true or an error, or until

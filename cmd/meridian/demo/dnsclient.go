@@ -40,9 +40,7 @@ func (q question) message() *dns.Msg {
 	m.RecursionDesired = false
 	if q.client.IsValid() {
 		opt := m.IsEdns0()
-		opt.Option = append(opt.Option, &dns.EDNS0_SUBNET{
-			Code: dns.EDNS0SUBNET, Family: 1, SourceNetmask: uint8(q.client.Bits()), Address: q.client.Masked().Addr().AsSlice(),
-		})
+		opt.Option = append(opt.Option, dnswire.SubnetOption(q.client))
 	}
 	return m
 }

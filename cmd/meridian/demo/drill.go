@@ -89,15 +89,14 @@ func (t *tour) awaitDrillEnd(ctx context.Context, id string, until time.Time) er
 	if err != nil {
 		return err
 	}
-	if err := runWatches(ctx, watches, until.Add(drillSlack+t.grace+overtime), func(s *site) incidentFunc {
-		return func(ctx context.Context) (*api.Incident, error) {
-			d, err := s.api.Drill(ctx, id)
-			if err != nil || d.Ended == nil {
-				return nil, err
-			}
-			return &api.Incident{Verdict: *d.Ended}, nil
+	ended := func(ctx context.Context, s *site) (*api.Incident, error) {
+		d, err := s.api.Drill(ctx, id)
+		if err != nil || d.Ended == nil {
+			return nil, err
 		}
-	}); err != nil {
+		return &api.Incident{Verdict: *d.Ended}, nil
+	}
+	if err := runWatches(ctx, watches, until.Add(drillSlack+t.grace+overtime), ended); err != nil {
 		return err
 	}
 	printLine(t.out, "  the drill ends automatically at %s; expected on every node within %s of that time", clock(until), seconds(drillSlack))

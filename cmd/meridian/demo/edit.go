@@ -44,9 +44,8 @@ func (t *tour) replace(ctx context.Context, p place, document []byte, what strin
 	if err := replaceFile(t.service, document); err != nil {
 		return err
 	}
-	if err := runWatches(ctx, watches, start.Add(reloadTimeout), func(s *site) incidentFunc {
-		return func(ctx context.Context) (*api.Incident, error) { return s.planChange(ctx, start) }
-	}); err != nil {
+	changed := func(ctx context.Context, s *site) (*api.Incident, error) { return s.planChange(ctx, start) }
+	if err := runWatches(ctx, watches, start.Add(reloadTimeout), changed); err != nil {
 		return err
 	}
 	printLine(t.out, "  %s: %s written at %s", p.Display, what, clock(start))

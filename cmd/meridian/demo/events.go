@@ -2,6 +2,7 @@ package demo
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"meridian/admin/api"
@@ -24,29 +25,18 @@ func (d *Demo) followEvents(ctx context.Context) {
 
 // followSite prints the events of one node until its stream ends.
 func (d *Demo) followSite(ctx context.Context, s *site) {
+	printed := []string{
+		catalogue.PlanChanged, catalogue.PlanRejected, catalogue.PlanHeld, catalogue.TargetDown,
+		catalogue.TargetUp, catalogue.Switched, catalogue.DrillStarted, catalogue.DrillEnded,
+	}
 	after := ""
 	if all, err := s.api.Events(ctx, "", 0); err == nil && len(all.Events) > 0 {
 		after = all.Events[len(all.Events)-1].ID
 	}
 	_ = s.api.Stream(ctx, after, func(e api.Event) error { // ends when the node or the demo stops
-		d.printEvent(s, &e)
+		if slices.Contains(printed, e.Kind) && !d.touring.Load() {
+			printLine(d.options.Out, "%s  at %s: %s", clock(e.At), s.Display, e.Text)
+		}
 		return nil
 	})
-}
-
-// isPrinted reports whether the demo prints events of this kind.
-func isPrinted(kind string) bool {
-	switch kind {
-	case catalogue.PlanChanged, catalogue.PlanRejected, catalogue.PlanHeld, catalogue.TargetDown,
-		catalogue.TargetUp, catalogue.Switched, catalogue.DrillStarted, catalogue.DrillEnded:
-		return true
-	default:
-		return false
-	}
-}
-
-func (d *Demo) printEvent(s *site, e *api.Event) {
-	if isPrinted(e.Kind) && !d.touring.Load() {
-		printLine(d.options.Out, "%s  at %s: %s", clock(e.At), s.Display, e.Text)
-	}
 }

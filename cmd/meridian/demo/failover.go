@@ -150,10 +150,9 @@ func (f *failover) watchServers(ctx context.Context, watches []*watch) error {
 			w.warmUp = answerTTL + 2*agreeTime
 		}
 	}
-	err := runWatches(ctx, watches, f.at.Add(f.limit()+f.grace+overtime), func(s *site) incidentFunc {
-		return func(ctx context.Context) (*api.Incident, error) {
-			return s.incident(ctx, f.place.ID, f.targetStatus(), f.began)
-		}
+	deadline := f.at.Add(f.limit() + f.grace + overtime)
+	err := runWatches(ctx, watches, deadline, func(ctx context.Context, s *site) (*api.Incident, error) {
+		return s.incident(ctx, f.place.ID, f.targetStatus(), f.began)
 	})
 	for _, w := range watches {
 		f.seen = append(f.seen, w.seen)
@@ -181,7 +180,7 @@ func (f *failover) setExpectation(ctx context.Context, s *site) error {
 	if err != nil {
 		return err
 	}
-	serving, err := s.serving(ctx)
+	profile, err := s.api.Profile(ctx, serviceName)
 	if err != nil {
 		return err
 	}
@@ -190,7 +189,7 @@ func (f *failover) setExpectation(ctx context.Context, s *site) error {
 		f.why = "this location is disabled; use \"meridian location enable\" to put it back"
 	case f.action == "start":
 		f.expected = true
-	case serving != "available":
+	case profile.Serving != "available":
 		f.why = "no other location is healthy, so all locations stay in DNS (fail-open)"
 	case !slices.Contains(f.seen[0].before, f.place.Addr):
 		f.why = "no client was using this location"

@@ -76,11 +76,7 @@ func alive(r *subprocess.Process) bool {
 }
 
 // alive reports whether the program is running.
-func (p *process) alive() bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return alive(p.now)
-}
+func (p *process) alive() bool { return p.pid() != 0 }
 
 // pid returns the process ID, or 0 if the program is not running.
 func (p *process) pid() int {

@@ -78,16 +78,16 @@ func (t *tour) method(table io.Writer, name routing.ProfileName, asked []sampleC
 		if len(a.Addrs) == 0 {
 			t.fail(fmt.Errorf("%s returned no address for %s (rcode %d)", name, c.Country, a.Rcode))
 		}
-		row += "\t" + displays(a.Addrs)
+		row += "\t" + listAddrs(a.Addrs, placeName)
 	}
 	printLine(table, "%s", row)
 	return nil
 }
 
-func displays(addrs []netip.Addr) string {
+func listAddrs(addrs []netip.Addr, name func(netip.Addr) string) string {
 	var out []string
 	for _, a := range addrs {
-		out = append(out, placeName(a))
+		out = append(out, name(a))
 	}
 	return strings.Join(out, ", ")
 }

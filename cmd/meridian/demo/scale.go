@@ -78,24 +78,16 @@ func (d *Demo) awaitUnits(ctx context.Context, f *cachingResolver, wanted int, w
 			return false, err
 		}
 		if len(addrs) == now.Units && !slices.Equal(addrs, answered) { // while a unit warms up, only some answers include it
-			printLine(w, "  %s  dns answers %s", clock(time.Now()), joined(addrs))
+			printLine(w, "  %s  dns answers %s", clock(time.Now()), listAddrs(addrs, netip.Addr.String))
 			answered = addrs
 		}
 		return now.Units == wanted && len(addrs) == wanted, nil
 	})
 	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
 		return fmt.Errorf("%s did not reach %d units within %s: it has %d, and DNS returns %s (%s)",
-			f.site.Display, wanted, growTime, seen.Units, joined(answered), seen.Why)
+			f.site.Display, wanted, growTime, seen.Units, listAddrs(answered, netip.Addr.String), seen.Why)
 	}
 	return err
-}
-
-func joined(addrs []netip.Addr) string {
-	var out []string
-	for _, a := range addrs {
-		out = append(out, a.String())
-	}
-	return strings.Join(out, ", ")
 }
 
 // cachingResolver simulates a resolver whose clients go where DNS sends them.

@@ -176,13 +176,6 @@ func (s *site) enabled(ctx context.Context, location routing.LocationName) (bool
 	return slices.ContainsFunc(all.Locations, on), err
 }
 
-// serving returns the state of the gateway profile: "available", or "bestEffort" if no
-// location is healthy.
-func (s *site) serving(ctx context.Context) (string, error) {
-	p, err := s.api.Profile(ctx, serviceName)
-	return p.Serving, err
-}
-
 // lastEvent returns the newest event of a kind after since, or nil.
 func (s *site) lastEvent(ctx context.Context, since time.Time, kind string) (*api.Event, error) {
 	all, err := s.api.Events(ctx, "", 0)

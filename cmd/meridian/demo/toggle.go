@@ -86,13 +86,12 @@ func (t *tour) applyOverride(ctx context.Context, o override) (*api.Change, erro
 		accepted.Store(&c)
 		ordered <- err
 	}()
-	err = runWatches(ctx, watches, start.Add(overrideLimit+t.grace+overtime), func(*site) incidentFunc {
-		return func(context.Context) (*api.Incident, error) {
-			if accepted.Load() == nil {
-				return nil, nil
-			}
-			return &api.Incident{Verdict: time.Now()}, nil
+	deadline := start.Add(overrideLimit + t.grace + overtime)
+	err = runWatches(ctx, watches, deadline, func(context.Context, *site) (*api.Incident, error) {
+		if accepted.Load() == nil {
+			return nil, nil
 		}
+		return &api.Incident{Verdict: time.Now()}, nil
 	})
 	if err := errors.Join(err, <-ordered); err != nil {
 		return nil, err

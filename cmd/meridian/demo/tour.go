@@ -13,8 +13,7 @@ type tour struct {
 	*Demo
 	out      io.Writer
 	traffic  *traffic[queryCounts] // background queries to the name server that is never stopped
-	failures []string              // checks that failed
-	shown    int                   // number of steps so far
+	failures []error               // checks that failed
 }
 
 // Tour runs every scenario and prints its measurements, while a light DNS load runs in
@@ -40,9 +39,8 @@ func (d *Demo) Tour(ctx context.Context) error {
 
 // runSteps runs the steps in order.
 func (t *tour) runSteps(ctx context.Context) error {
-	for _, step := range t.steps() {
-		t.shown++
-		printLine(t.out, "\n%d. %s", t.shown, step.title)
+	for i, step := range t.steps() {
+		printLine(t.out, "\n%d. %s", i+1, step.title)
 		if err := step.do(ctx); err != nil {
 			return fmt.Errorf("%s: %w", step.title, err)
 		}
@@ -79,7 +77,7 @@ func (t *tour) steps() []step {
 // fail records a failed check. It does nothing if err is nil.
 func (t *tour) fail(err error) {
 	if err != nil {
-		t.failures = append(t.failures, err.Error())
+		t.failures = append(t.failures, err)
 		printLine(t.out, "  CHECK FAILED: %v", err)
 	}
 }
@@ -87,15 +85,11 @@ func (t *tour) fail(err error) {
 // summary prints the totals of the tour, and returns the failed checks as an error.
 func (t *tour) summary(took time.Duration, c queryCounts) error {
 	t.fail(c.check())
-	printLine(t.out, "\nsummary: %d steps in %.0f s", t.shown, took.Seconds())
+	printLine(t.out, "\nsummary: %d steps in %.0f s", len(t.steps()), took.Seconds())
 	printLine(t.out, "  %s", c)
 	if len(t.failures) == 0 {
 		printLine(t.out, "  all checks passed")
 		return nil
 	}
-	var errs []error
-	for _, f := range t.failures {
-		errs = append(errs, errors.New(f))
-	}
-	return fmt.Errorf("%d of the tour's checks failed: %w", len(errs), errors.Join(errs...))
+	return fmt.Errorf("%d of the tour's checks failed: %w", len(t.failures), errors.Join(t.failures...))
 }

@@ -46,17 +46,17 @@ type watch struct {
 
 // incidentFunc reads the timeline of a change from a node. It returns nil until the
 // node has registered the change.
-type incidentFunc func(context.Context) (*api.Incident, error)
+type incidentFunc func(context.Context, *site) (*api.Incident, error)
 
 // runWatches runs all watches until each has seen the change or the deadline has
 // passed. Reaching the deadline is not an error, but cancellation of ctx is.
-func runWatches(ctx context.Context, watches []*watch, deadline time.Time, asks func(*site) incidentFunc) error {
+func runWatches(ctx context.Context, watches []*watch, deadline time.Time, incident incidentFunc) error {
 	bounded, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	var g errgroup.Group
 	all := &statusChanges{missing: len(watches)}
 	for _, w := range watches {
-		w.incident, w.all = asks(w.site), all
+		w.incident, w.all = incident, all
 		g.Go(func() error { return w.run(bounded) })
 	}
 	return errors.Join(g.Wait(), ctx.Err())
@@ -115,7 +115,7 @@ func (w *watch) sweep() error {
 }
 
 func (w *watch) readIncident(ctx context.Context) error {
-	in, err := w.incident(ctx)
+	in, err := w.incident(ctx, w.site)
 	if err != nil || in == nil {
 		return err
 	}
