@@ -161,7 +161,7 @@ func (l *LocationAdd) addMachines(x *Addition, s *Installation) error {
 	}
 	for _, text := range l.Nodes {
 		_, address := l.splitService(text)
-		if err := s.addMachine(l.id, address); err != nil {
+		if err := s.addTo(l.id, s.addMachine, address); err != nil {
 			return fmt.Errorf("--node %q: %w", text, err)
 		}
 		for _, server := range x.plan.NameServers {

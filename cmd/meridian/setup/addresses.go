@@ -98,11 +98,7 @@ func (s *Installation) newMachine(location, text string) (m machine, err error) 
 	return m, nil
 }
 
-func (s *Installation) addMachine(location, text string) error {
-	at, err := s.site(location)
-	if err != nil {
-		return err
-	}
+func (s *Installation) addMachine(at *site, text string) error {
 	m, err := s.newMachine(at.Name, text)
 	if err != nil {
 		return err
@@ -123,13 +119,9 @@ func (s *Installation) addMachine(location, text string) error {
 }
 
 // addOwnServer is like addServer, but also accepts a target with both address families.
-func (s *Installation) addOwnServer(location, text string) error {
+func (s *Installation) addOwnServer(at *site, text string) error {
 	if s.Gateways || !isDualStack(text) {
-		return s.addServer(location, text)
-	}
-	at, err := s.site(location)
-	if err != nil {
-		return err
+		return s.addServer(at, text)
 	}
 	addrs, err := parseNodeAddresses(text)
 	if err != nil {

@@ -95,7 +95,7 @@ func (s *ServiceAdd) addPair(plan *planOutline, text string) error {
 	if err := s.addSite(plan, location); err != nil {
 		return err
 	}
-	return s.addServer(location, server)
+	return s.addTo(location, s.addServer, server)
 }
 
 func (s *ServiceAdd) addSite(plan *planOutline, name string) error {

@@ -132,7 +132,7 @@ func (c *Init) parseFlags() error {
 	for _, list := range []struct {
 		flag   string
 		values []string
-		add    func(location, value string) error
+		add    func(at *site, value string) error
 	}{
 		{"coordinates", c.CoordinateFlags, c.addCoordinates},
 		{"node", c.NodeFlags, c.addMachine},
@@ -143,7 +143,7 @@ func (c *Init) parseFlags() error {
 		for _, text := range list.values {
 			location, value, err := splitPair(text)
 			if err == nil {
-				err = list.add(location, value)
+				err = c.addTo(location, list.add, value)
 			}
 			if err != nil {
 				return fmt.Errorf("--%s %q: %w", list.flag, text, err)

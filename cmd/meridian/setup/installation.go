@@ -101,11 +101,16 @@ func (s *Installation) site(name string) (*site, error) {
 	return s.Sites[len(s.Sites)-1], nil
 }
 
-func (s *Installation) addCoordinates(location, text string) error {
+// addTo calls add for the location with a name.
+func (s *Installation) addTo(location string, add func(at *site, value string) error, value string) error {
 	at, err := s.site(location)
 	if err != nil {
 		return err
 	}
+	return add(at, value)
+}
+
+func (s *Installation) addCoordinates(at *site, text string) error {
 	first, second, _ := strings.Cut(text, ",")
 	latitude, err1 := strconv.ParseFloat(strings.TrimSpace(first), 64)
 	longitude, err2 := strconv.ParseFloat(strings.TrimSpace(second), 64)
@@ -128,11 +133,7 @@ func (s *Installation) needsCoordinates(at *site) bool {
 }
 
 // addServer adds a target, or a backend if the setup has gateways.
-func (s *Installation) addServer(location, text string) error {
-	at, err := s.site(location)
-	if err != nil {
-		return err
-	}
+func (s *Installation) addServer(at *site, text string) error {
 	switch {
 	case isHost(text):
 	case !s.Gateways:

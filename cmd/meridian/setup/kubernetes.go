@@ -50,11 +50,7 @@ func (c *Init) parseKubernetesFlags() error {
 }
 
 // addClusterAddress sets the address of a location's cluster load balancer.
-func (s *Installation) addClusterAddress(location, text string) error {
-	at, err := s.site(location)
-	if err != nil {
-		return err
-	}
+func (s *Installation) addClusterAddress(at *site, text string) error {
 	host, port, err := net.SplitHostPort(text)
 	if err != nil {
 		host, port = text, strconv.Itoa(s.Ports().Gossip)

@@ -148,7 +148,7 @@ func (p *prompter) location(at *site) error {
 		servers += " (NAME.NAMESPACE.svc for a Service)"
 	}
 	for at.Nodes == 0 {
-		err := p.ask(nodes, "", eachWord(func(word string) error { return p.addMachine(at.Name, word) }))
+		err := p.ask(nodes, "", eachWord(func(word string) error { return p.addMachine(at, word) }))
 		if err != nil {
 			return err
 		}
@@ -158,7 +158,7 @@ func (p *prompter) location(at *site) error {
 		fmt.Fprintln(p.Err, "  gateways need a Meridian node in every location; to start again, press Ctrl-C")
 	}
 	if len(at.Servers) == 0 {
-		err := p.ask(servers, "", eachWord(func(word string) error { return p.addOwnServer(at.Name, word) }))
+		err := p.ask(servers, "", eachWord(func(word string) error { return p.addOwnServer(at, word) }))
 		if err != nil {
 			return err
 		}
@@ -166,32 +166,28 @@ func (p *prompter) location(at *site) error {
 	return p.coordinates()
 }
 
-func (p *prompter) coordinates() error {
+// askForSites asks a question about each location that needs it. The question has a %s for the name.
+func (p *prompter) askForSites(needs func(*site) bool, question string, add func(*site, string) error) error {
 	for _, at := range p.Sites {
-		if !p.needsCoordinates(at) {
+		if !needs(at) {
 			continue
 		}
-		err := p.ask("Latitude and longitude of "+at.Name+", such as 50.1,8.7", "", func(reply string) error { return p.addCoordinates(at.Name, reply) })
-		if err != nil {
+		accept := func(reply string) error { return add(at, reply) }
+		if err := p.ask(fmt.Sprintf(question, at.Name), "", accept); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
+func (p *prompter) coordinates() error {
+	return p.askForSites(p.needsCoordinates, "Latitude and longitude of %s, such as 50.1,8.7", p.addCoordinates)
+}
+
 func (p *prompter) kubernetes() error {
-	if !p.Kubernetes {
-		return nil
-	}
-	for _, at := range p.Sites {
-		if !p.needsClusterAddress(at) {
-			continue
-		}
-		err := p.ask("Static IP address or host name for the load balancer at which other locations reach "+at.Name, "",
-			func(reply string) error { return p.addClusterAddress(at.Name, reply) })
-		if err != nil {
-			return err
-		}
+	const question = "Static IP address or host name for the load balancer at which other locations reach %s"
+	if err := p.askForSites(p.needsClusterAddress, question, p.addClusterAddress); err != nil || !p.Kubernetes {
+		return err
 	}
 	return p.askUnless("image", "Your build of the container image, as REPOSITORY:TAG", "", p.setImage)
 }
