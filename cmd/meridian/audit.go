@@ -208,7 +208,5 @@ func writeAuditNotes(w io.Writer, page *api.ClusterAudit) {
 	for _, note := range page.Notes {
 		fmt.Fprintf(w, "note: %s\n", output.Sanitize(note))
 	}
-	if page.Older != "" {
-		fmt.Fprintf(w, "note: to list older entries, add --before %s\n", output.Sanitize(page.Older))
-	}
+	printIfSet(w, "note: to list older entries, add --before %s\n", output.Sanitize(page.Older))
 }

@@ -110,9 +110,7 @@ func writeAutoscale(w io.Writer, s *api.Autoscale) {
 func writeEvaluation(w io.Writer, setting string, e *api.Evaluation) {
 	fmt.Fprintf(w, "setting %s, profile %s: %d to %d units, default %d if a metric is missing\n", setting, e.Profile, e.Minimum, e.Maximum, e.Default)
 	output.Line(w, "%s: %s", formatTime(&e.At), e.Text)
-	if e.Waits != "" {
-		output.Line(w, "rules are paused: %s", e.Waits)
-	}
+	lineIfSet(w, "rules are paused: %s", e.Waits)
 	if len(e.Rules) == 0 {
 		return
 	}

@@ -138,9 +138,7 @@ func failureText(e *api.BackendError) string {
 
 func writeBackend(w io.Writer, b *api.Backend) {
 	fmt.Fprintf(w, "%s %s", b.Name, b.URL)
-	if b.Region != "" {
-		fmt.Fprintf(w, " in %s", b.Region)
-	}
+	printIfSet(w, " in %s", b.Region)
 	fmt.Fprintln(w)
 	writeLocationState(w, b)
 	fmt.Fprintf(w, "breaker rule: %s\n", cmp.Or(b.Rule, "none (the breaker can only be tripped manually)"))
@@ -160,19 +158,13 @@ func writeBackendState(w io.Writer, n *api.BackendState) {
 	for _, o := range n.Outliers {
 		fmt.Fprintf(w, "since %s: %s\n", formatTime(&o.Since), output.Sanitize(o.Text))
 	}
-	if e := failureText(n.Breaker.LastError); e != "" {
-		fmt.Fprintf(w, "last error: %s\n", output.Sanitize(e))
-	}
+	printIfSet(w, "last error: %s\n", output.Sanitize(failureText(n.Breaker.LastError)))
 	if p := n.Probe; p != nil {
 		fmt.Fprintf(w, "probes: %s since %s", probeText(p), formatTime(p.Since))
-		if p.Text != "" {
-			fmt.Fprintf(w, " (%s)", output.Sanitize(p.Text))
-		}
+		printIfSet(w, " (%s)", output.Sanitize(p.Text))
 		fmt.Fprintln(w)
 	}
-	if n.Lookup != "" {
-		fmt.Fprintf(w, "lookup: %s\n", n.Lookup)
-	}
+	printIfSet(w, "lookup: %s\n", n.Lookup)
 	if len(n.Addresses) == 0 {
 		return
 	}

@@ -58,12 +58,8 @@ func writeCertificate(w io.Writer, c *api.Certificate) {
 	if c.Renewal != nil {
 		output.Line(w, "renewal is due at %s, from %s", formatTime(c.Renewal), c.Directory)
 	}
-	if c.Node != "" {
-		output.Line(w, "ordered by %s", c.Node)
-	}
-	if c.Alias != "" {
-		output.Line(w, "add this record to the host's DNS zone: %s", c.Alias)
-	}
+	lineIfSet(w, "ordered by %s", c.Node)
+	lineIfSet(w, "add this record to the host's DNS zone: %s", c.Alias)
 	if c.Error != "" {
 		output.Line(w, "%s failed, next retry at %s: %s", api.Counted(c.Attempts, "attempt"), formatTime(c.Retry), c.Error)
 	}

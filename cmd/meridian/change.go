@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -33,9 +34,7 @@ func writeChange(w io.Writer, c *api.Change) {
 		output.Line(w, "%s: %s", c.Findings[i].Severity, c.Findings[i].Text)
 	}
 	writeChangeSummary(w, c)
-	if c.Held != "" {
-		output.Line(w, "held: %s", c.Held)
-	}
+	lineIfSet(w, "held: %s", c.Held)
 	output.Lines(w, "", c.Notes)
 	if c.Answers != nil {
 		writeAnswerChanges(w, c.Answers)
@@ -176,36 +175,24 @@ func writeChanges(w io.Writer, all *api.Changes) {
 	})
 }
 
-// findChange returns the change with the given ID, after waiting as specified by t.
-func findChange(ctx context.Context, c *client.Client, text string, t api.ChangeOptions) (api.Change, error) {
-	id, err := changeID(ctx, c, text)
-	if err != nil {
-		return api.Change{}, err
-	}
-	return c.Change(ctx, id, t)
-}
-
-// changeID expands an ID that was truncated in a table, such as "01a296ab479...". A
-// complete ID is returned unchanged.
-func changeID(ctx context.Context, c *client.Client, text string) (string, error) {
-	start, short := strings.CutSuffix(text, output.Ellipsis)
+// findChange returns the change with the given ID, after waiting as specified by t. The ID may
+// have been truncated in a table, as in "01a296ab479...".
+func findChange(ctx context.Context, c *client.Client, id string, t api.ChangeOptions) (api.Change, error) {
+	start, short := strings.CutSuffix(id, output.Ellipsis)
 	if !short {
-		return text, nil
+		return c.Change(ctx, id, t)
 	}
 	all, err := c.Changes(ctx, 0)
 	if err != nil {
-		return "", err
+		return api.Change{}, err
 	}
-	var found []string
-	for i := range all.Changes {
-		if strings.HasPrefix(all.Changes[i].ID, start) {
-			found = append(found, all.Changes[i].ID)
-		}
-	}
+	found := slices.DeleteFunc(all.Changes, func(other api.Change) bool { return !strings.HasPrefix(other.ID, start) })
 	if len(found) != 1 {
-		return "", fmt.Errorf("shortened change ID %q matches %d recent changes; use the full ID from \"meridian change list -o tsv\"", text, len(found))
+		return api.Change{}, fmt.Errorf(
+			"shortened change ID %q matches %d recent changes; use the full ID from \"meridian change list -o tsv\"",
+			id, len(found))
 	}
-	return found[0], nil
+	return c.Change(ctx, found[0].ID, t)
 }
 
 func newChangeWait(a *globalFlags) *cobra.Command {

@@ -22,22 +22,20 @@ func newCluster(a *globalFlags) *cobra.Command {
 	keys := subcommand("keys", runQuery(a, see, writeKeys))
 	keys.AddCommand(
 		newKeyAdd(a),
-		newKeyCommand(a, "use"),
-		newKeyCommand(a, "remove"),
-		a.mutation(command("rotate"),
-			func(ctx context.Context, c *client.Client, _ []string, t api.ChangeOptions) (api.Change, error) {
-				return c.ChangeKeys(ctx, api.KeyOrder{Do: "rotate"}, t)
-			}),
+		newKeyCommand(a, "use FINGERPRINT"),
+		newKeyCommand(a, "remove FINGERPRINT"),
+		newKeyCommand(a, "rotate"),
 	)
 	cmd.AddCommand(keys)
 	return cmd
 }
 
-func newKeyCommand(a *globalFlags, action string) *cobra.Command {
-	return a.mutation(&cobra.Command{Use: action + " FINGERPRINT", Args: cobra.ExactArgs(1)},
-		func(ctx context.Context, c *client.Client, args []string, t api.ChangeOptions) (api.Change, error) {
-			return c.ChangeKeys(ctx, api.KeyOrder{Do: action, Fingerprint: args[0]}, t)
-		})
+func newKeyCommand(a *globalFlags, use string) *cobra.Command {
+	cmd := command(use)
+	send := func(ctx context.Context, c *client.Client, args []string, t api.ChangeOptions) (api.Change, error) {
+		return c.ChangeKeys(ctx, api.KeyOrder{Do: cmd.Name(), Fingerprint: cmp.Or(args...)}, t)
+	}
+	return a.mutation(cmd, send)
 }
 
 func newKeyAdd(a *globalFlags) *cobra.Command {

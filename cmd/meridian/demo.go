@@ -37,12 +37,9 @@ func newDemo() *cobra.Command {
 }
 
 func newDemoAction(action string, o *demo.Options) *cobra.Command {
-	return &cobra.Command{
-		Use: action + " LOCATION", Args: cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return demo.Command(cmd.Context(), o.Runtime, o.DNSPort, action, args[0], cmd.OutOrStdout())
-		},
-	}
+	return subcommand(action+" LOCATION", func(cmd *cobra.Command, args []string) error {
+		return demo.Command(cmd.Context(), o.Runtime, o.DNSPort, action, args[0], cmd.OutOrStdout())
+	})
 }
 
 // runDemo runs the demo until it is interrupted, or until the tour ends.

@@ -23,15 +23,9 @@ func newDNSSEC(a *globalFlags) *cobra.Command {
 		&cobra.Command{Use: "ds [ZONE]", Args: cobra.MaximumNArgs(1), RunE: runQuery(a, fetchDS, func(w io.Writer, lines *api.List[string]) {
 			fmt.Fprintln(w, strings.Join(*lines, "\n"))
 		})},
-		a.guardedMutation(command("rollover [ZONE]"),
-			func(ctx context.Context, c *client.Client, args []string, t api.ChangeOptions) (api.Change, error) {
-				return c.StartRollover(ctx, cmp.Or(args...), t)
-			}),
+		a.guardedMutation(command("rollover [ZONE]"), mutateNamed((*client.Client).StartRollover)),
 		a.guardedMutation(&cobra.Command{Use: "import FILE...", Args: cobra.MinimumNArgs(1)}, importDNSSECKeys),
-		a.guardedMutation(command("cancel [ZONE]"),
-			func(ctx context.Context, c *client.Client, args []string, t api.ChangeOptions) (api.Change, error) {
-				return c.CancelRollover(ctx, cmp.Or(args...), t)
-			}),
+		a.guardedMutation(command("cancel [ZONE]"), mutateNamed((*client.Client).CancelRollover)),
 		newConfirmDS(a),
 	)
 }
@@ -98,9 +92,7 @@ func writeDNSSEC(w io.Writer, status *api.DNSSEC) {
 			fmt.Fprintln(w)
 		}
 		output.Line(w, "%s: %s", strings.TrimSuffix(z.Zone, "."), z.State)
-		if z.Waiting != "" {
-			output.Line(w, "%s", z.Waiting)
-		}
+		lineIfSet(w, "%s", z.Waiting)
 		if len(z.Keys) > 0 {
 			header := []any{"KEY", "ALGORITHM", "ROLE", "STATE", "CREATED"}
 			output.Table(w, header, z.Keys, func(k *api.DNSSECKey) []any {

@@ -3,8 +3,11 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"io"
 	"strconv"
 	"time"
+
+	"meridian/cmd/meridian/output"
 
 	"meridian/configs"
 	"meridian/internal/text/duration"
@@ -15,6 +18,20 @@ import (
 func locationLabel(id string) string { return orDash(configs.LocationLabel(id)) }
 
 func orDash(s string) string { return cmp.Or(s, "-") }
+
+// printIfSet formats a value, or writes nothing if it is empty.
+func printIfSet(w io.Writer, format, value string) {
+	if value != "" {
+		fmt.Fprintf(w, format, value)
+	}
+}
+
+// lineIfSet is like printIfSet, but writes an output.Line.
+func lineIfSet(w io.Writer, format, value string) {
+	if value != "" {
+		output.Line(w, format, value)
+	}
+}
 
 // nonZero formats n, or returns "" if n is 0.
 func nonZero(n int) string {

@@ -43,9 +43,7 @@ func newHealth(a *globalFlags) *cobra.Command {
 
 func writeHealth(w io.Writer, h *api.Health) {
 	fmt.Fprintf(w, "observer %s in %s is %s", h.Node, locationLabel(h.Location), h.Prober.State)
-	if h.Prober.Reason != "" {
-		fmt.Fprintf(w, ": %s", h.Prober.Reason)
-	}
+	printIfSet(w, ": %s", h.Prober.Reason)
 	fmt.Fprintln(w)
 	output.Table(w, []any{"TARGET", "HEALTH", "REASON", "SINCE", "LAST PROBE", "CHECK"}, h.Targets, func(t *api.TargetHealth) []any {
 		last := "-"

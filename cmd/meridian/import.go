@@ -185,9 +185,17 @@ func newImportAzure(a *globalFlags) *cobra.Command {
 	o := azure.Options{FromYAML: yamldoc.FormatJSON, Check: configs.JudgeImport(configs.Options{})}
 	cmd := &cobra.Command{Use: "azure FILE|DIRECTORY...", Args: cobra.MinimumNArgs(1)}
 	importer{zone: &o.Zone, summary: apiImportSummary, convert: func(files []string) (*importing.Result, error) {
-		sources, err := importSources(cmd.ErrOrStderr(), files)
+		names, err := azure.FindFiles(cmd.ErrOrStderr(), files)
 		if err != nil {
 			return nil, err
+		}
+		var sources []importing.Source
+		for _, name := range names {
+			data, err := yamldoc.ReadFile(name)
+			if err != nil {
+				return nil, fmt.Errorf("reading %s: %w", name, err)
+			}
+			sources = append(sources, importing.Source{Name: name, Data: data})
 		}
 		return azure.Import(sources, o), nil
 	}}.attach(cmd, a)
@@ -209,23 +217,6 @@ func apiImportSummary(r *importing.Result) (string, map[string]any) {
 	return text, map[string]any{
 		"locations": r.Locations, "backends": r.Backends, "apis": r.APIs, "operations": r.Operations, "profiles": r.Profiles, "autoscale": r.Autoscale,
 	}
-}
-
-// importSources reads the files of an Azure import.
-func importSources(w io.Writer, given []string) ([]importing.Source, error) {
-	names, err := azure.FindFiles(w, given)
-	if err != nil {
-		return nil, err
-	}
-	var out []importing.Source
-	for _, name := range names {
-		data, err := yamldoc.ReadFile(name)
-		if err != nil {
-			return nil, fmt.Errorf("reading %s: %w", name, err)
-		}
-		out = append(out, importing.Source{Name: name, Data: data})
-	}
-	return out, nil
 }
 
 func newImportOpenAPI(a *globalFlags) *cobra.Command {

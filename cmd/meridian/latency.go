@@ -124,9 +124,7 @@ func writeLatency(w io.Writer, l *api.Latency, maxCountries int) {
 	fmt.Fprintln(w)
 	output.Line(w, "geo.learn is %s. Table version %d has %s from %s, and was published at %s.",
 		l.Mode, l.Version, api.Counted(l.Samples, "sample"), api.Counted(l.Networks, "network"), formatTime(l.Updated))
-	if l.Learner != "" {
-		output.Line(w, "The learner is node %s.", l.Learner)
-	}
+	lineIfSet(w, "The learner is node %s.", l.Learner)
 	for _, n := range l.Nodes {
 		if !n.Reachable {
 			output.Line(w, "Node %s is unreachable. It last reported version %d.", n.Name, n.Version)

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -39,14 +40,17 @@ func (o *mutationFlags) addBypass(cmd *cobra.Command) {
 	cmd.Flags().StringSliceVar(&o.bypass, "bypass", nil, "name of a safety check to skip, such as minEnabledLocations; requires --reason")
 }
 
-// mutateFunc sends a change to the admin API.
-type mutateFunc func(ctx context.Context, c *client.Client, args []string, t api.ChangeOptions) (api.Change, error)
+// sendFunc sends a change to the admin API.
+type sendFunc[T any] func(ctx context.Context, c *client.Client, args []string, t api.ChangeOptions) (T, error)
+
+// mutateFunc is a sendFunc whose result is only the change.
+type mutateFunc = sendFunc[api.Change]
 
 // mutateNamed adapts a client method that takes a name to a mutateFunc. The name is the
-// command's first argument.
+// command's only argument, or empty if it has none.
 func mutateNamed(send func(*client.Client, context.Context, string, api.ChangeOptions) (api.Change, error)) mutateFunc {
 	return func(ctx context.Context, c *client.Client, args []string, t api.ChangeOptions) (api.Change, error) {
-		return send(c, ctx, args[0], t)
+		return send(c, ctx, cmp.Or(args...), t)
 	}
 }
 

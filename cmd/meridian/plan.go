@@ -22,13 +22,11 @@ func newPlan(a *globalFlags) *cobra.Command {
 	return group("plan",
 		newPlanShow(a), newPlanApply(a),
 		listCommand(a, &cobra.Command{Use: "history"}, "plans", (*client.Client).PlanHistory, writePlans),
-		&cobra.Command{
-			Use: "diff [FROM [TO]]", Args: cobra.MaximumNArgs(2),
-			RunE: runQuery(a, func(ctx context.Context, c *client.Client, args []string) (api.PlanDiff, error) {
+		subcommand("diff [FROM [TO]]",
+			runQuery(a, func(ctx context.Context, c *client.Client, args []string) (api.PlanDiff, error) {
 				versions := append(args, "", "")
 				return c.PlanDiff(ctx, versions[0], versions[1])
-			}, writePlanDiff),
-		},
+			}, writePlanDiff)),
 		subcommand("check FILE",
 			runCheck(a, func(ctx context.Context, c *client.Client, args []string) (api.PlanCheck, error) {
 				b, err := remoteplan.Read(args[0])
@@ -94,7 +92,7 @@ func writePlanState(w io.Writer, p *api.PlanState) {
 	})
 	for i := range p.Nodes {
 		if r := p.Nodes[i].Refusal; r != nil {
-			writeRefusal(w, r)
+			writeRefusals(w, *r)
 		}
 	}
 	for i := range p.Schedules {
@@ -106,9 +104,7 @@ func writePlanState(w io.Writer, p *api.PlanState) {
 // writePlanHead writes the version of the active plan, the primary, and any problems.
 func writePlanHead(w io.Writer, p *api.PlanState) {
 	fmt.Fprintf(w, "plan %s, committed %s by %s", p.Version.Text, formatTime(p.At), orDash(api.DescribeCaller(p.By)))
-	if p.Reason != "" {
-		fmt.Fprintf(w, " %q", p.Reason)
-	}
+	printIfSet(w, " %q", p.Reason)
 	fmt.Fprintf(w, "\nplanSource %s\n", strings.TrimSpace(p.Source+" "+p.File))
 	fmt.Fprintf(w, "primary %s: %s\n", orDash(p.Writer.Name), p.Writer.Why)
 	if p.Provisional {
@@ -117,24 +113,22 @@ func writePlanHead(w io.Writer, p *api.PlanState) {
 	if p.Fork {
 		fmt.Fprintln(w, "FORK: two different plans have the same version number")
 	}
-	if p.Trial != "" {
-		fmt.Fprintln(w, "TRIAL:", p.Trial)
-	}
+	printIfSet(w, "TRIAL: %s\n", p.Trial)
 	if r := p.Rejected; r != nil {
 		fmt.Fprintf(w, "REJECTED since %s: %s on node %s was not applied, so the plan above remains active: %s\n", formatTime(&r.Since), r.File, r.Node, r.Why)
 	}
 	if h := p.Held; h != nil {
 		fmt.Fprintf(w, "HELD since %s: %s\n", formatTime(&h.Since), h.Why)
-		for i := range h.Problems {
-			writeRefusal(w, &h.Problems[i])
-		}
+		writeRefusals(w, h.Problems...)
 	}
 }
 
-func writeRefusal(w io.Writer, r *api.PlanRefusal) {
-	for i := range r.Problems {
-		fmt.Fprintf(w, "%s: ", r.Name+r.Node)
-		writeProblem(w, &r.Problems[i])
+func writeRefusals(w io.Writer, all ...api.PlanRefusal) {
+	for _, r := range all {
+		for i := range r.Problems {
+			fmt.Fprintf(w, "%s: ", r.Name+r.Node)
+			writeProblem(w, &r.Problems[i])
+		}
 	}
 }
 
@@ -145,9 +139,7 @@ func writeProblem(w io.Writer, p *api.PlanProblem) {
 	if p.Warning {
 		fmt.Fprint(w, "warning: ")
 	}
-	if p.Path != "" {
-		fmt.Fprint(w, p.Path+": ")
-	}
+	printIfSet(w, "%s: ", p.Path)
 	fmt.Fprintln(w, p.Message)
 }
 
@@ -202,9 +194,7 @@ func writePlanCheck(w io.Writer, p *api.PlanCheck) {
 	for i := range p.Problems {
 		writeProblem(w, &p.Problems[i])
 	}
-	for i := range p.Nodes {
-		writeRefusal(w, &p.Nodes[i])
-	}
+	writeRefusals(w, p.Nodes...)
 	output.UnwrappedLines(w, "held: ", p.Rules)
 	for i := range p.Hidden {
 		h := &p.Hidden[i]

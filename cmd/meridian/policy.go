@@ -19,20 +19,16 @@ func newPolicy(a *globalFlags) *cobra.Command {
 
 func newPolicyTest(a *globalFlags) *cobra.Command {
 	t := &policytest.Options{}
-	cmd := &cobra.Command{
-		Use:  "test FILE [URL]",
-		Args: cobra.RangeArgs(1, 2),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			result, err := t.Run(cmd.Context(), cmd.ErrOrStderr(), args)
-			if err != nil {
-				return err
-			}
-			if result == nil {
-				return exitError(exitRefused)
-			}
-			return a.show(cmd.OutOrStdout(), result, func(w io.Writer) { writePolicyTest(w, result) })
-		},
-	}
+	cmd := subcommand("test FILE [URL]", func(cmd *cobra.Command, args []string) error {
+		result, err := t.Run(cmd.Context(), cmd.ErrOrStderr(), args)
+		if err != nil {
+			return err
+		}
+		if result == nil {
+			return exitError(exitRefused)
+		}
+		return a.show(cmd.OutOrStdout(), result, func(w io.Writer) { writePolicyTest(w, result) })
+	})
 	addOwnerFlags(cmd, &t.Consumer.Owner)
 	f := cmd.Flags()
 	f.StringVar(&t.Method, "request", "GET", "HTTP method of the request")
@@ -75,9 +71,7 @@ func newPolicyTest(a *globalFlags) *cobra.Command {
 
 // writePolicyTest writes the trace, the backend requests and the response.
 func writePolicyTest(w io.Writer, r *policy.TestResult) {
-	if r.NotFound != "" {
-		fmt.Fprintf(w, "no operation matches the request: %s\n", r.NotFound)
-	}
+	printIfSet(w, "no operation matches the request: %s\n", r.NotFound)
 	last := ""
 	for _, e := range r.Trace {
 		if e.Section != last {
@@ -93,11 +87,8 @@ func writePolicyTest(w io.Writer, r *policy.TestResult) {
 			fmt.Fprintf(w, "  %s  %s = %q\n", strings.Repeat("  ", e.Depth), v.Name, v.Value)
 		}
 	}
-	writeExternalRequests(w, r.External)
-	for i, m := range r.Sent {
-		fmt.Fprintf(w, "\nsent (%d of %d), backend response %s\n%s %s\n", i+1, len(r.Sent), m.Status, m.Method, m.URL)
-		writeMessage(w, m)
-	}
+	writeRequests(w, "external request", "simulated response", r.External)
+	writeRequests(w, "sent", "backend response", r.Sent)
 	if len(r.Sent) == 0 {
 		fmt.Fprintln(w, "\nnothing was sent to the backend")
 	}
@@ -106,29 +97,21 @@ func writePolicyTest(w io.Writer, r *policy.TestResult) {
 }
 
 func writeMessage(w io.Writer, m policy.TestMessage) {
-	if m.Backend != "" {
-		fmt.Fprintf(w, "backend: %s\n", m.Backend)
-	}
-	if m.Certificate != "" {
-		fmt.Fprintf(w, "client certificate: %s\n", m.Certificate)
-	}
-	if m.Host != "" {
-		fmt.Fprintf(w, "Host: %s\n", m.Host)
-	}
+	printIfSet(w, "backend: %s\n", m.Backend)
+	printIfSet(w, "client certificate: %s\n", m.Certificate)
+	printIfSet(w, "Host: %s\n", m.Host)
 	for _, name := range slices.Sorted(maps.Keys(m.Header)) {
 		for _, value := range m.Header[name] {
 			fmt.Fprintf(w, "%s: %s\n", name, value)
 		}
 	}
-	if m.Body != "" {
-		fmt.Fprintf(w, "\n%s\n", m.Body)
-	}
+	printIfSet(w, "\n%s\n", m.Body)
 }
 
-// writeExternalRequests writes the requests that policies made to other servers.
-func writeExternalRequests(w io.Writer, requests []policy.TestMessage) {
-	for i, m := range requests {
-		fmt.Fprintf(w, "\nexternal request (%d of %d), simulated response %s\n%s %s\n", i+1, len(requests), m.Status, m.Method, m.URL)
+// writeRequests writes the requests that policies made, under the given headings.
+func writeRequests(w io.Writer, request, response string, all []policy.TestMessage) {
+	for i, m := range all {
+		fmt.Fprintf(w, "\n%s (%d of %d), %s %s\n%s %s\n", request, i+1, len(all), response, m.Status, m.Method, m.URL)
 		writeMessage(w, m)
 	}
 }

@@ -67,9 +67,7 @@ func writeResolve(w io.Writer, r *api.ResolveResult) {
 		writeReplay(w, r)
 		return
 	}
-	if r.TraceText != "" {
-		fmt.Fprintln(w, r.TraceText)
-	}
+	printIfSet(w, "%s\n", r.TraceText)
 	fmt.Fprintf(w, "%s %s: %s", r.Name, r.Type, r.Rcode)
 	if r.Client != "" {
 		fmt.Fprintf(w, " for %s, scope /%d", r.Client, r.Scope)

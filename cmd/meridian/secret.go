@@ -25,7 +25,9 @@ const maxSecret = 32 << 10
 func newSecret(a *globalFlags) *cobra.Command {
 	return group("secret",
 		subcommand("list", runQuery(a, noArgument((*client.Client).Secrets), writeSecrets)),
-		newSecretSet(a), newSecretRotate(a),
+		newSecretSet(a),
+		generating(a, command("rotate NAME"), mutateNamed((*client.Client).RotateSecret),
+			func(c *api.Change) string { return c.Clear }),
 		a.mutation(command("rollback NAME"),
 			mutateNamed((*client.Client).RollbackSecret)),
 		a.mutation(command("delete NAME"), mutateNamed((*client.Client).DeleteSecret)),
@@ -38,29 +40,26 @@ func writeSecrets(w io.Writer, all *api.Secrets) {
 	})
 }
 
-func newSecretRotate(a *globalFlags) *cobra.Command {
+// generating is like mutation, for a change that generates a secret. Only the secret goes to
+// standard output, so that it can be redirected to a file.
+func generating[T interface{ Ordered() api.Change }](
+	a *globalFlags, cmd *cobra.Command, send sendFunc[T], secretOf func(*T) string,
+) *cobra.Command {
 	o := &mutationFlags{}
-	cmd := subcommand("rotate NAME", a.withClient(func(cmd *cobra.Command, args []string, c *client.Client) error {
-		change, err := c.RotateSecret(cmd.Context(), args[0], o.terms(a))
+	o.addFlags(cmd)
+	cmd.RunE = a.withClient(func(cmd *cobra.Command, args []string, c *client.Client) error {
+		result, err := send(cmd.Context(), c, args, o.terms(a))
 		if err != nil {
 			return err
 		}
-		return a.showGenerated(cmd, &change, &change, change.Clear)
-	}))
-	o.addFlags(cmd)
-	return cmd
-}
-
-// showGenerated prints a change that generated a secret. Only the secret goes to
-// standard output, so that it can be redirected to a file.
-func (a *globalFlags) showGenerated(cmd *cobra.Command, result any, change *api.Change, secret string) error {
-	err := a.show(cmd.OutOrStdout(), result, func(w io.Writer) {
-		writeChange(cmd.ErrOrStderr(), change)
-		if secret != "" {
-			fmt.Fprintln(w, secret)
-		}
+		change := result.Ordered()
+		err = a.show(cmd.OutOrStdout(), result, func(w io.Writer) {
+			writeChange(cmd.ErrOrStderr(), &change)
+			printIfSet(w, "%s\n", secretOf(&result))
+		})
+		return cmp.Or(err, incomplete(&change))
 	})
-	return cmp.Or(err, incomplete(change))
+	return cmd
 }
 
 func newSecretSet(a *globalFlags) *cobra.Command {

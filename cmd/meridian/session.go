@@ -126,9 +126,7 @@ func (a *globalFlags) keepSession(cmd *cobra.Command, result *api.Login) error {
 		output.Line(cmd.ErrOrStderr(),
 			"warning: commands use the session only if no token or client certificate is set")
 	}
-	if result.Warning != "" {
-		output.Line(cmd.ErrOrStderr(), "warning: %s", result.Warning)
-	}
+	lineIfSet(cmd.ErrOrStderr(), "warning: %s", result.Warning)
 	return a.show(cmd.OutOrStdout(), result.Session, func(w io.Writer) {
 		output.Line(w, "Signed in as %s until %s",
 			callerText(&result.Session.Caller), formatTime(&result.Session.Expires))

@@ -172,7 +172,5 @@ func writeForecastSteering(w io.Writer, s *api.ForecastSteering) {
 			return []any{l.Name, load(l.Unsteered), percent(l.Share), load(l.Steered)}
 		})
 	}
-	if s.Note != "" {
-		output.Line(w, "note: %s", s.Note)
-	}
+	lineIfSet(w, "note: %s", s.Note)
 }

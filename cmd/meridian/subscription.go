@@ -121,30 +121,27 @@ func (s *subscriptionFlags) settings(cmd *cobra.Command) (api.SubscriptionSettin
 }
 
 func newSubscriptionCreate(a *globalFlags) *cobra.Command {
-	o, flags := &mutationFlags{}, &subscriptionFlags{}
+	flags := &subscriptionFlags{}
 	var file string
 	cmd := command("create NAME")
-	cmd.RunE = a.withClient(func(cmd *cobra.Command, args []string, c *client.Client) (err error) {
+	send := func(
+		ctx context.Context, c *client.Client, args []string, t api.ChangeOptions,
+	) (none api.SubscriptionKeys, err error) {
 		body := api.NewSubscription{Name: args[0]}
 		if body.SubscriptionSettings, err = flags.settings(cmd); err != nil {
-			return err
+			return none, err
 		}
 		if body.Scope == "" {
-			return errors.New("subscription create requires --product, --api or --scope")
+			return none, errors.New("subscription create requires --product, --api or --scope")
 		}
 		if body.PrimaryKey, body.SecondaryKey, err = readKeys(cmd.InOrStdin(), file); err != nil {
-			return err
+			return none, err
 		}
-		keys, err := c.CreateSubscription(cmd.Context(), body, o.terms(a))
-		if err != nil {
-			return err
-		}
-		return a.showKeys(cmd, &keys)
-	})
-	o.addFlags(cmd)
+		return c.CreateSubscription(ctx, body, t)
+	}
 	flags.addFlags(cmd, a)
 	cmd.Flags().StringVar(&file, "key-file", "", "use the existing keys in this file, or - for standard input")
-	return cmd
+	return generating(a, cmd, send, keyLines)
 }
 
 func newSubscriptionUpdate(a *globalFlags) *cobra.Command {
@@ -161,40 +158,37 @@ func newSubscriptionUpdate(a *globalFlags) *cobra.Command {
 }
 
 func newSubscriptionRotate(a *globalFlags) *cobra.Command {
-	o := &mutationFlags{}
 	var file string
 	var primary, secondary bool
-	cmd := subcommand("rotate NAME", a.withClient(func(cmd *cobra.Command, args []string, c *client.Client) error {
+	cmd := command("rotate NAME")
+	send := func(
+		ctx context.Context, c *client.Client, args []string, t api.ChangeOptions,
+	) (none api.SubscriptionKeys, err error) {
 		if primary == secondary {
-			return errors.New("subscription rotate requires either --primary or --secondary")
+			return none, errors.New("subscription rotate requires either --primary or --secondary")
 		}
 		key, extra, err := readKeys(cmd.InOrStdin(), file)
 		if err != nil {
-			return err
+			return none, err
 		}
 		if extra != "" {
-			return fmt.Errorf("--key-file %s: must contain only the new key, but has two keys", file)
+			return none, fmt.Errorf("--key-file %s: must contain only the new key, but has two keys", file)
 		}
 		body := api.KeyRotation{Key: "primary", Value: key}
 		if secondary {
 			body.Key = "secondary"
 		}
-		keys, err := c.RotateSubscriptionKey(cmd.Context(), args[0], body, o.terms(a))
-		if err != nil {
-			return err
-		}
-		return a.showKeys(cmd, &keys)
-	}))
-	o.addFlags(cmd)
+		return c.RotateSubscriptionKey(ctx, args[0], body, t)
+	}
 	cmd.Flags().BoolVar(&primary, "primary", false, "replace the primary key")
 	cmd.Flags().BoolVar(&secondary, "secondary", false, "replace the secondary key")
 	cmd.Flags().StringVar(&file, "key-file", "", "use the key in this file instead of generating one, or - for standard input")
-	return cmd
+	return generating(a, cmd, send, keyLines)
 }
 
-// showKeys prints the generated keys, one per line.
-func (a *globalFlags) showKeys(cmd *cobra.Command, keys *api.SubscriptionKeys) error {
-	return a.showGenerated(cmd, keys, &keys.Change, strings.TrimSpace(keys.PrimaryKey+"\n"+keys.SecondaryKey))
+// keyLines returns the generated keys, one per line.
+func keyLines(keys *api.SubscriptionKeys) string {
+	return strings.TrimSpace(keys.PrimaryKey + "\n" + keys.SecondaryKey)
 }
 
 // readKeys reads the value of --key-file: one or two keys separated by white space, or the

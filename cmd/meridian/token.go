@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"io"
 	"strings"
@@ -30,26 +31,20 @@ func writeTokens(w io.Writer, all *api.Tokens) {
 }
 
 func newTokenCreate(a *globalFlags) *cobra.Command {
-	o := &mutationFlags{}
 	body := api.TokenOrder{}
 	cmd := command("create NAME --role ROLE")
-	cmd.RunE = a.withClient(func(cmd *cobra.Command, args []string, c *client.Client) error {
+	send := func(ctx context.Context, c *client.Client, args []string, t api.ChangeOptions) (api.NewToken, error) {
 		body.Name = args[0]
 		if cmd.Flags().Changed("profile") && len(body.Profiles) == 0 { // an unset shell variable must not lift the limit
-			return errors.New("--profile must name at least one profile")
+			return api.NewToken{}, errors.New("--profile must name at least one profile")
 		}
-		made, err := c.AddToken(cmd.Context(), body, o.terms(a))
-		if err != nil {
-			return err
-		}
-		return a.showGenerated(cmd, made, &made.Change, made.Clear)
-	})
-	o.addFlags(cmd)
+		return c.AddToken(ctx, body, t)
+	}
 	cmd.Flags().StringVar(&body.Role, "role", "viewer", "role of the token: viewer, operator, admin, or record (can only set and delete TXT records)")
 	cmd.Flags().StringSliceVar(&body.Names, "names", nil,
 		"DNS names that a token with the role \"record\" may set, with their subdomains (default: _acme-challenge.*)")
 	cmd.Flags().StringSliceVar(&body.Profiles, "profile", nil, "limit the token to these profiles, and to the APIs, backends and secrets that only they use")
 	cmd.Flags().StringSliceVar(&body.AllowedAddresses, "allow-address", nil, "with --profile, destinations that the token may add: IP, CIDR, NAME, *.SUFFIX, or NAMESPACE/NAME or NAMESPACE/* for Kubernetes, each with an optional :PORT")
 	cmd.Flags().StringVar(&body.For, "for", "", "lifetime of the token, such as 90d (default: no expiry)")
-	return cmd
+	return generating(a, cmd, send, func(t *api.NewToken) string { return t.Clear })
 }

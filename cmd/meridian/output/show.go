@@ -40,8 +40,12 @@ func Show(w io.Writer, format, query string, result any, table func(io.Writer)) 
 
 // Query filters result with a JMESPath expression. Without a query, it returns the whole result.
 func Query(result any, query string) (any, error) {
-	plain, err := toJSONValue(result)
-	if err != nil || query == "" {
+	var plain any // maps and slices, keyed by the JSON field names
+	data, err := json.Marshal(result)
+	if err == nil {
+		err = json.Unmarshal(data, &plain)
+	}
+	if plain = roundFloats(plain); err != nil || query == "" {
 		return plain, err
 	}
 	if plain, err = jmespath.Search(query, plain); err != nil {
@@ -65,15 +69,6 @@ func encode(w io.Writer, format string, plain any) error {
 	e.SetEscapeHTML(false)
 	e.SetIndent("", "  ")
 	return e.Encode(plain)
-}
-
-// toJSONValue converts result to plain maps and slices, keyed by its JSON field names.
-func toJSONValue(result any) (out any, err error) {
-	data, err := json.Marshal(result)
-	if err == nil {
-		err = json.Unmarshal(data, &out)
-	}
-	return roundFloats(out), err
 }
 
 // roundFloats removes floating-point noise, so that 1.5430000000000001 becomes 1.543.

@@ -1,6 +1,7 @@
 package remoteplan
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -40,26 +41,22 @@ func Read(file string) (api.Bundle, error) {
 		return api.Bundle{}, err
 	}
 	if b.Document == nil {
-		return api.Bundle{}, problemsOf(b)
+		_, problems := b.Compile(configs.Options{})
+		unexplained := errors.New("the service document could not be parsed, but the compiler reported no error")
+		return api.Bundle{}, cmp.Or(problems, unexplained)
 	}
 	text, err := yamldoc.ReadFile(file)
 	if err != nil {
 		return api.Bundle{}, err
 	}
-	out := canonicalPlan(b)
-	if !b.HasIncludes() && utf8.Valid(text) { // JSON can carry only UTF-8
-		out.Name, out.Document = filepath.Base(file), string(text)
-	}
-	return out, nil
-}
-
-// canonicalPlan returns a bundle for a request, with its document as JSON.
-func canonicalPlan(b *configs.Bundle) api.Bundle {
 	out := api.Bundle{Name: "service.json", Document: string(b.AsSubmitted())}
 	for _, f := range b.Files {
 		out.Files = append(out.Files, api.File{Path: f.Name, Data: f.Data})
 	}
-	return out
+	if !b.HasIncludes() && utf8.Valid(text) { // JSON can carry only UTF-8
+		out.Name, out.Document = filepath.Base(file), string(text)
+	}
+	return out, nil
 }
 
 // LocateProblems maps the problems of a merged document to the files that it came from.
@@ -92,15 +89,6 @@ func LocateError(file string, rejection error) error {
 		parts := problem.FindStringSubmatch(line)
 		return b.Locate(parts[1], parts[2]).String()
 	}))
-}
-
-// problemsOf returns the errors of a bundle whose document could not be parsed.
-func problemsOf(b *configs.Bundle) error {
-	_, err := b.Compile(configs.Options{})
-	if err == nil {
-		return errors.New("the service document could not be parsed, but the compiler reported no error")
-	}
-	return err
 }
 
 // Edit has the primary apply an edit. If the plan is read from a file, the error says how
