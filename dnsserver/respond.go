@@ -53,12 +53,7 @@ func answerable(msg []byte) bool { return len(msg) >= headerSize && msg[2]&0x80 
 func (w *worker) survive(dst, msg []byte, cause any) []byte {
 	w.counters.panics.Add(1)
 	w.server.panicked(cause, w.exchange.peer.Transport, w.exchange.now)
-	reply := append(dst, msg[:headerSize]...)
-	head := reply[len(dst):]
-	head[2] = head[2]&0x79 | 0x80 // QR; opcode and RD as in the query
-	head[3] = byte(rcodeServFail)
-	clear(head[4:])
-	return reply
+	return append(dst, bareReply(msg, dns.RcodeServerFailure)...)
 }
 
 // stepOpcode refuses everything but queries (RFC 8906 §3.1.4). The question of

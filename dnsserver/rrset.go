@@ -117,12 +117,8 @@ func (s *rrset) addDistinct(data, origin []byte) {
 // lowerServiceTarget puts the target name in the data of an SVCB or HTTPS record in lower
 // case. PowerDNS Recursor 4.8 rejects the signature otherwise.
 func lowerServiceTarget(data []byte) {
-	for label := 2; label < len(data) && data[label] != 0; label += 1 + int(data[label]) {
-		for i := label + 1; i < len(data) && i <= label+int(data[label]); i++ {
-			if 'A' <= data[i] && data[i] <= 'Z' {
-				data[i] += 'a' - 'A'
-			}
-		}
+	if end := nameEnd(data, 2); end > 0 {
+		copy(data[2:], appendLower(nil, data[2:end]))
 	}
 }
 

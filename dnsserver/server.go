@@ -22,24 +22,23 @@ import (
 
 // Server answers DNS queries on its sockets.
 type Server struct {
-	options        Options
-	view           atomic.Pointer[View]
-	cookies        atomic.Pointer[CookieSecrets]
-	limiter        *limiter
-	conns          *connTable
-	tcp            *counters // of all connections
-	pool           sync.Pool // of *worker, for connections
-	workers        atomic.Int64
-	lastPanic      atomic.Int64              // second of the last one logged
-	lastUnaccepted atomic.Pointer[time.Time] // last time a failure to accept was logged; nil: never
-	refusals       loglimit.Limiter          // for refused messages without a valid signature
-	signingState   atomic.Pointer[signingState]
-	signingErrors  loglimit.Limiter
-	arrivals       arrivals.Log
-	collector      *collector
-	stop           chan struct{}
-	updates        chan struct{} // one for each update that is being carried out
-	running        sync.WaitGroup
+	options       Options
+	view          atomic.Pointer[View]
+	cookies       atomic.Pointer[CookieSecrets]
+	limiter       *limiter
+	conns         *connTable
+	tcp           *counters // of all connections
+	pool          sync.Pool // of *worker, for connections
+	workers       atomic.Int64
+	lastPanic     atomic.Int64 // second of the last one logged
+	acceptErrors  loglimit.Limiter
+	refusals      loglimit.Limiter // for refused messages without a valid signature
+	signingState  atomic.Pointer[signingState]
+	signingErrors loglimit.Limiter
+	arrivals      arrivals.Log
+	stop          chan struct{}
+	updates       chan struct{} // one for each update that is being carried out
+	running       sync.WaitGroup
 
 	mu        sync.Mutex // guards what follows
 	started   bool
@@ -66,9 +65,8 @@ func New(o Options) (*Server, error) {
 	if err := s.bind(); err != nil {
 		return nil, errors.Join(err, s.closeSockets())
 	}
-	s.collector = &collector{server: s}
 	if o.Registerer != nil {
-		if err := o.Registerer.Register(s.collector); err != nil {
+		if err := o.Registerer.Register(&collector{server: s}); err != nil {
 			return nil, errors.Join(fmt.Errorf("registering dns metrics: %w", err), s.closeSockets())
 		}
 	}
@@ -140,21 +138,14 @@ func (s *Server) Addrs() []netip.AddrPort {
 // It may be called without Start, and more than once.
 func (s *Server) Shutdown(ctx context.Context) error {
 	s.stopReading()
-	done := make(chan struct{})
-	go func() {
-		s.running.Wait()
-		close(done)
-	}()
 	var err error
-	select {
-	case <-done:
-	case <-ctx.Done():
+	cancelAbort := context.AfterFunc(ctx, func() { s.conns.each(func(c *connection) { _ = c.Close() }) })
+	s.running.Wait()
+	if !cancelAbort() {
 		err = fmt.Errorf("draining dns connections: %w", ctx.Err())
-		s.conns.each(func(c *connection) { _ = c.Close() })
-		<-done
 	}
 	if s.options.Registerer != nil {
-		s.options.Registerer.Unregister(s.collector)
+		s.options.Registerer.Unregister(&collector{server: s})
 	}
 	return errors.Join(err, s.closeSockets())
 }

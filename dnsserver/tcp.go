@@ -63,13 +63,12 @@ func (p *acceptPause) next(now time.Time) time.Duration {
 // closes the connection that has been idle longest so that the loop can retry
 // immediately. Otherwise, it backs off.
 func (s *Server) unaccepted(err error, p *acceptPause) {
-	now := time.Now()
 	evicted := (errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE)) && s.conns.evict()
-	if last := s.lastUnaccepted.Load(); (last == nil || now.Sub(*last) >= acceptLogPeriod) && s.lastUnaccepted.CompareAndSwap(last, &now) {
+	if _, ok := s.acceptErrors.Allow(1, acceptLogPeriod); ok {
 		s.options.Logger.Warn("accepting dns connection failed", "error", err, "connections", s.conns.len(), "evicted", evicted)
 	}
 	if !evicted {
-		backoff.Sleep(s.stop, p.next(now))
+		backoff.Sleep(s.stop, p.next(time.Now()))
 	}
 }
 

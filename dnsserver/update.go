@@ -103,8 +103,15 @@ func (s *Server) applyUpdate(view *View, key Key, m *dns.Msg) *refusal {
 	if len(u.edits) == 0 {
 		return nil
 	}
-	ctx, done := s.untilStopped(updateTime)
-	defer done()
+	ctx, cancel := context.WithTimeout(context.Background(), updateTime)
+	defer cancel()
+	s.running.Go(func() {
+		select {
+		case <-s.stop:
+			cancel()
+		case <-ctx.Done():
+		}
+	})
 	if err := s.options.Update(ctx, key.Name, u.edits); err != nil {
 		return refused(dns.RcodeRefused, "%v", err)
 	}
@@ -128,25 +135,6 @@ func (v *View) zoneOfUpdate(m *dns.Msg) (*zone, *refusal) {
 // describeRecord returns the name and type of a record, for the log.
 func describeRecord(rr dns.RR) string {
 	return rr.Header().Name + " " + dns.Type(rr.Header().Rrtype).String()
-}
-
-// untilStopped returns a context that ends after a time, or when the server
-// stops.
-func (s *Server) untilStopped(limit time.Duration) (context.Context, func()) {
-	ctx, cancel := context.WithTimeout(context.Background(), limit)
-	watched := make(chan struct{})
-	go func() {
-		defer close(watched)
-		select {
-		case <-s.stop:
-			cancel()
-		case <-ctx.Done():
-		}
-	}()
-	return ctx, func() {
-		cancel()
-		<-watched
-	}
 }
 
 // update is a dynamic update that is being validated.
