@@ -222,10 +222,8 @@ func (q question) acceptTruncated(msg *dns.Msg) (*dns.Msg, error) {
 }
 
 func (q question) matches(got dns.Question) error {
-	if got.Qtype != q.rrtype || got.Qclass != dns.ClassINET {
-		return errStray
-	}
 	switch {
+	case got.Qtype != q.rrtype || got.Qclass != dns.ClassINET:
 	case got.Name == q.sent:
 		return nil
 	case strings.EqualFold(got.Name, q.sent):

@@ -88,11 +88,11 @@ func (r *Resolver) attempt(ctx context.Context, name dnswire.Name, rrtype uint16
 		r.servers.report(server, time.Now(), err != nil)
 		if err != nil {
 			fail = &Error{Name: name, Kind: kindOf(err), Server: server, Detail: err.Error()}
-			r.metrics.count(fail.Kind)
+			r.countReply(fail.Kind)
 			continue
 		}
 		got := interpret(msg)
-		r.metrics.count(got.kind)
+		r.countReply(got.kind)
 		if got.kind == 0 || got.kind.Definite() {
 			return got, nil
 		}

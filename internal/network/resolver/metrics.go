@@ -6,18 +6,14 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-type metrics struct {
-	replies *prometheus.CounterVec
-}
-
-// newMetrics creates the metrics of r, and registers them unless registerer is nil.
-func newMetrics(r *Resolver, registerer prometheus.Registerer) (*metrics, error) {
-	m := &metrics{replies: prometheus.NewCounterVec(prometheus.CounterOpts{
+// registerMetrics creates the metrics of r, and registers them unless registerer is nil.
+func (r *Resolver) registerMetrics(registerer prometheus.Registerer) error {
+	r.replies = prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "meridian_resolver_replies_total",
 		Help: "Queries to recursive servers, by outcome.",
-	}, []string{"result"})}
+	}, []string{"result"})
 	if registerer == nil {
-		return m, nil
+		return nil
 	}
 	names := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "meridian_resolver_names",
@@ -27,16 +23,16 @@ func newMetrics(r *Resolver, registerer prometheus.Registerer) (*metrics, error)
 		Name: "meridian_resolver_stale_names",
 		Help: "Watched names whose addresses are stale or missing.",
 	}, func() float64 { return float64(r.staleNames()) })
-	return m, errors.Join(registerer.Register(m.replies), registerer.Register(names), registerer.Register(stale))
+	return errors.Join(registerer.Register(r.replies), registerer.Register(names), registerer.Register(stale))
 }
 
-// count records the outcome of one query. Kind 0 means success.
-func (m *metrics) count(kind Kind) {
+// countReply records the outcome of one query. Kind 0 means success.
+func (r *Resolver) countReply(kind Kind) {
 	result := "ok"
 	if kind != 0 {
 		result = kind.String()
 	}
-	m.replies.WithLabelValues(result).Inc()
+	r.replies.WithLabelValues(result).Inc()
 }
 
 func (r *Resolver) staleNames() int {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/prometheus/client_golang/prometheus"
 
 	"meridian/internal/backoff"
 	"meridian/internal/loglimit"
@@ -31,7 +32,7 @@ type Resolver struct {
 	servers     servers
 	conf        *polledFile // resolv.conf; nil if Options.Servers is set
 	host        *hostConfig // nil unless Options.LikeHost is set
-	metrics     *metrics
+	replies     *prometheus.CounterVec
 	log         *slog.Logger
 	changeLog   loglimit.Limiter
 	lookupSlots chan struct{} // a slot for each lookup in progress
@@ -75,8 +76,7 @@ func New(opts Options) (*Resolver, error) {
 			hostsFile:  polledFile{path: opts.HostsFile, limit: maxHostsFile},
 		}
 	}
-	var err error
-	if r.metrics, err = newMetrics(r, opts.Registerer); err != nil {
+	if err := r.registerMetrics(opts.Registerer); err != nil {
 		cancel()
 		return nil, fmt.Errorf("registering resolver metrics: %w", err)
 	}

@@ -150,24 +150,27 @@ func (s *Socket) Later() func(reply []byte) {
 func (s *Socket) Serve(answer Answer) {
 	b := newBatch(s.maxReply)
 	s.batch = b
-	var errors errorCount
+	failures := 0 // in a row
 	for shared := time.Now(); ; {
 		drainBy := s.drainBy.Load()
 		errno := b.receive(s.fd, drainBy != nil)
 		now := time.Now()
 		switch {
 		case errno == 0:
-			errors = 0
+			failures = 0
 		case errno == unix.EINTR:
 			continue
 		case drainBy != nil:
 			return
 		default:
-			errors.next()
+			// A read can fail temporarily if memory is low, or if an earlier reply triggered an ICMP error.
+			if failures++; failures > toleratedErrors {
+				time.Sleep(errorPause) // so that the loop does not spin
+			}
 			continue
 		}
 		b.answer(answer, now)
-		s.unsent.Add(b.send(s.fd))
+		s.unsent.Add(sendMessages(s.fd, b.out[:b.ready], 0))
 		if now.Sub(shared) >= yieldInterval {
 			runtime.Gosched()
 			shared = now
@@ -221,7 +224,7 @@ func (b *batch) receive(fd int, draining bool) unix.Errno {
 	return errno
 }
 
-// answer runs the callback for each datagram in the batch, and queues the replies for send.
+// answer runs the callback for each datagram in the batch, and queues the replies in b.out.
 func (b *batch) answer(answer Answer, now time.Time) {
 	b.replies, b.ready = b.replies[:0], 0
 	for i := range b.read {
@@ -240,15 +243,9 @@ func (b *batch) answer(answer Answer, now time.Time) {
 		b.outVec[b.ready].Base = &b.replies[start]
 		b.outVec[b.ready].SetLen(len(b.replies) - start)
 		out.Name, out.Namelen = in.Name, in.Namelen
-		out.Control = nil
 		source := replyControl(b.control[i][:in.Controllen])
-		if len(source) > 0 {
-			out.Control = &source[0]
-		}
+		out.Control = unsafe.SliceData(source)
 		out.SetControllen(len(source))
 		b.ready++
 	}
 }
-
-// send sends the replies and returns how many the system did not accept.
-func (b *batch) send(fd int) (unsent uint64) { return sendMessages(fd, b.out[:b.ready], 0) }

@@ -5,9 +5,6 @@ import (
 	"net/netip"
 )
 
-// MaxDatagram is the maximum UDP payload size over IPv4.
-const MaxDatagram = 65507
-
 // Peer holds the sender of a datagram and the local address to reply from. Peers can be compared
 // with ==.
 type Peer struct {

@@ -27,17 +27,6 @@ const (
 	toleratedErrors = 8 // consecutive errors tolerated before the loop starts pausing
 )
 
-// errorCount is a number of errors in a row.
-type errorCount int
-
-// next counts a read error, and pauses if errors persist so that the loop does not spin. A read can
-// fail temporarily if memory is low, or if an earlier reply triggered an ICMP error.
-func (n *errorCount) next() {
-	if *n++; *n > toleratedErrors {
-		time.Sleep(errorPause)
-	}
-}
-
 // familyOf returns "udp4" or "udp6", depending on the address family of a.
 func familyOf(a netip.AddrPort) string {
 	if a.Addr().Is6() {
