@@ -149,16 +149,7 @@ func (d *processes) Shutdown(ctx context.Context) error {
 			u.stop()
 		}
 	})
-	ended := make(chan struct{})
-	go func() {
-		d.running.Wait()
-		close(ended)
-	}()
-	select {
-	case <-ended:
-	case <-ctx.Done():
-		close(d.kill)
-		<-ended
-	}
+	defer context.AfterFunc(ctx, func() { close(d.kill) })()
+	d.running.Wait()
 	return d.state.Close()
 }

@@ -35,23 +35,16 @@ func (w webhook) Shutdown(context.Context) error { return nil }
 // Scale posts the request to the webhook.
 // It returns the start of the response body, which the status of the scaling operation shows.
 func (w webhook) Scale(ctx context.Context, req Request) (string, error) {
-	m, err := w.message(req)
+	keys, err := w.keys()
 	if err != nil {
 		return "", err
 	}
-	return outgoing.Post(ctx, w.transport, m)
-}
-
-func (w webhook) message(req Request) (*outgoing.Message, error) {
-	keys, err := w.keys()
-	if err != nil {
-		return nil, err
-	}
 	body, err := json.Marshal(notificationOf(req, w.Properties))
 	if err != nil {
-		return nil, fmt.Errorf("encoding the webhook request: %w", err)
+		return "", fmt.Errorf("encoding the webhook request: %w", err)
 	}
-	return &outgoing.Message{ID: req.ID, URL: w.URL, Keys: keys, Body: body, Timeout: w.Timeout}, nil
+	m := &outgoing.Message{ID: req.ID, URL: w.URL, Keys: keys, Body: body, Timeout: w.Timeout}
+	return outgoing.Post(ctx, w.transport, m)
 }
 
 // keys reads the signing keys. It returns nil if no key file is configured.
