@@ -49,10 +49,7 @@ func (t Table) MarshalJSON() ([]byte, error) {
 		if i > 0 {
 			b.WriteByte(',')
 		}
-		key, err := json.Marshal(m.Key)
-		if err != nil {
-			return nil, err
-		}
+		key, _ := json.Marshal(m.Key) // a string can always be encoded
 		value, err := json.Marshal(m.Value)
 		if err != nil {
 			return nil, err

@@ -49,11 +49,8 @@ func (im *importer) api(r *resource) {
 		return
 	}
 	body := append(table{{"name", name}}, im.fields(p, apiFields())...)
-	if im.failed {
-		return
-	}
 	e := &element{at: r.node, name: name, body: body}
-	if !im.add(apis, e) {
+	if im.failed || !im.add(apis, e) {
 		return
 	}
 	im.apis[strings.ToLower(name)] = e
@@ -159,8 +156,7 @@ func (im *importer) operation(r *resource) {
 		dropped("id name description templateParameters request responses policies etag provisioningState")...)
 	body := append(table{{"name", name}}, im.fields(r.properties, fields)...)
 	if text := r.properties.get("policies"); text.text() != "" {
-		im.refuse(text, "policies embedded in an operation are not supported; define them as a separate policy resource")
-		im.failed = true
+		im.fail(text, "policies embedded in an operation are not supported; define them as a separate policy resource")
 	}
 	im.addPart(api, &element{at: r.node, name: name, body: body})
 }
@@ -305,10 +301,7 @@ func schemesOf(servers []node) any {
 			out = append(out, scheme)
 		}
 	}
-	if out == nil {
-		return nil
-	}
-	return out
+	return unlessEmpty(out)
 }
 
 // serversOf returns the URLs of the servers of a definition, with the default

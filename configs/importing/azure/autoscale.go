@@ -31,12 +31,9 @@ func (im *importer) scaling(r *resource) {
 		return
 	}
 	im.setServiceName(names[0])
-	name := r.properties.get("name").text()
-	if name == "" || hasUnresolved(name) {
-		var ok bool
-		if name, ok = im.resolvedName(r, "setting"); !ok {
-			return
-		}
+	name, ok := im.nameOr(r.properties.get("name").text(), r, "setting")
+	if !ok {
+		return
 	}
 	location := im.scaledLocation(r, names[0])
 	if location == "" {
@@ -158,8 +155,7 @@ func trigger(location string) conversion {
 	average := func(words ...string) conversion { return omitDefault("Average", oneOf(words...)) }
 	return func(im *importer, n node) any {
 		if kind, _ := identityOf(n.get("metricResourceUri").text()); kind != "" && kind != "microsoft.apimanagement/service" {
-			im.refuse(n, "metric %s of %s is not available; use a prometheus query instead", importing.Printable(n.get("metricName").text()), importing.Printable(kind))
-			im.failed = true
+			im.fail(n, "metric %s of %s is not available; use a prometheus query instead", importing.Printable(n.get("metricName").text()), importing.Printable(kind))
 			return nil
 		}
 		return im.fields(n, append([]field{
@@ -194,8 +190,7 @@ func metric(im *importer, n node) any {
 	case slices.Contains([]string{"capacity", "cpupercent_gateway", "memorypercent_gateway", "requests"}, name):
 		return n.text()
 	}
-	im.refuse(n, "metric %s is not available; use %s or a prometheus query instead", importing.Printable(n.text()), cmp.Or(instead[name], "Capacity"))
-	im.failed = true
+	im.fail(n, "metric %s is not available; use %s or a prometheus query instead", importing.Printable(n.text()), cmp.Or(instead[name], "Capacity"))
 	return nil
 }
 
@@ -209,8 +204,7 @@ func dimensions(location string) conversion {
 			own := strings.EqualFold(item.get("DimensionName").text()+item.get("Operator").text(), "LocationEquals") &&
 				len(values) == 1 && locationKey(values[0].text()) == locationKey(location)
 			if !im.refuseUnresolved(item) && !own {
-				im.refuse(item, "this dimension is not supported because the gateways of %s are measured together; use a prometheus query instead", importing.Printable(location))
-				im.failed = true
+				im.fail(item, "this dimension is not supported because the gateways of %s are measured together; use a prometheus query instead", importing.Printable(location))
 			}
 		}
 		return nil

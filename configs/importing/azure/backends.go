@@ -2,6 +2,7 @@ package azure
 
 import (
 	"cmp"
+	"regexp"
 	"strings"
 
 	"meridian/configs/importing"
@@ -47,8 +48,7 @@ func (im *importer) backend(r *resource) {
 	body = im.backendCertificate(r, body)
 	refuse := func(key, why string) {
 		if body.Get(key) != nil {
-			im.refuse(r.properties.get(key), "%s", why)
-			im.failed = true
+			im.fail(r.properties.get(key), "%s", why)
 		}
 	}
 	if strings.EqualFold(body.Text("type"), "Pool") {
@@ -113,10 +113,7 @@ func stringLists(im *importer, n node) any {
 			out.Set(key, []any{plainCredential(im, member)})
 		}
 	}
-	if len(out) == 0 {
-		return nil
-	}
-	return out
+	return unlessEmpty(out)
 }
 
 // plainCredential converts a credential, and adds a note if it is in plain text.
@@ -159,8 +156,7 @@ func poolMember(im *importer, n node) any {
 		{name: "preferredCarbonEmission", do: ignored("routing by carbon emission is not supported")},
 	})
 	if out.Get("id") == nil && firstUnresolved(n.get("id").v) == "" {
-		im.refuse(n, "the pool member has no id; set it to the id of a backend")
-		im.failed = true
+		im.fail(n, "the pool member has no id; set it to the id of a backend")
 	}
 	return out
 }
@@ -220,16 +216,8 @@ func statusRange(im *importer, n node) any {
 // document accepts.
 func withValidRuleName(im *importer, n node, rule table) table {
 	old := rule.Text("name")
-	name := strings.Trim(strings.Map(func(r rune) rune {
-		if r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' {
-			return r
-		}
-		return '-'
-	}, old), "-")
-	if len(name) > 80 {
-		name = strings.Trim(name[:80], "-")
-	}
-	name = cmp.Or(name, "rule")
+	name := strings.Trim(regexp.MustCompile(`[^a-zA-Z0-9]`).ReplaceAllString(old, "-"), "-")
+	name = cmp.Or(strings.Trim(name[:min(len(name), 80)], "-"), "rule")
 	if name != old {
 		im.change(n.get("name"), "the rule name %.80q is changed to %q", importing.Printable(old), name)
 	}

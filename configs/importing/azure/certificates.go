@@ -136,9 +136,7 @@ func (im *importer) clientAuthOf(r *resource) {
 		e.body.Set("caFile", e.file.Name)
 		im.change(r.properties.get("certificates"), "these CAs are trusted only for clients; to trust them for a backend too, set its tls.caFile to %s", e.file.Name)
 	}
-	if hosts := im.negotiatingHosts(r.properties); len(hosts) > 0 {
-		e.body.Set("hosts", hosts)
-	}
+	e.body.Set("hosts", unlessEmpty(im.negotiatingHosts(r.properties)))
 	if len(e.body) > 0 {
 		im.add(clientAuth, e)
 	}

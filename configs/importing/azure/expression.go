@@ -95,7 +95,6 @@ func (p *parser) expression() (*expression, error) {
 
 // primary reads a string, a number or a call.
 func (p *parser) primary() (*expression, error) {
-	p.space()
 	if p.next('\'') {
 		return p.quoted()
 	}

@@ -13,8 +13,7 @@ import (
 // testScope has a parameter and a variable of each kind.
 func testScope() *scope {
 	return &scope{
-		parameters: map[string]any{"name": "Contoso", "list": []any{"a", "b"}, "object": map[string]any{"Key": "v", "deep": []any{map[string]any{"x": json.Number("7")}}}, "nothing": nil},
-		unset:      map[string]string{"unset": "parameter 'unset' has no value"},
+		parameters: map[string]any{"name": "Contoso", "list": []any{"a", "b"}, "object": map[string]any{"Key": "v", "deep": []any{map[string]any{"x": json.Number("7")}}}, "nothing": nil, "unset": unresolved("parameter 'unset' has no value")},
 		variables:  map[string]any{"v": "[concat(parameters('name'), '-', parameters('list')[1])]", "loop": "[variables('loop')]", "copy": []any{map[string]any{"name": "many", "count": json.Number("3"), "input": "[concat('n', copyIndex('many', 1))]"}}, "bomb": "[concat(variables('bomb'), variables('bomb'))]"},
 		known:      map[string]any{}, outputs: map[string]any{}, copies: map[string]int{"": 2, "outer": 1}, budget: &budget{maxSteps, maxBytes},
 	}

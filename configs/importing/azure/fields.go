@@ -60,8 +60,7 @@ func members(names string, do conversion) (out []field) {
 func (im *importer) refuseUnresolved(n node) bool {
 	why := firstUnresolved(n.v)
 	if why != "" {
-		im.refuse(n, "cannot evaluate the value: %s", importing.Printable(why))
-		im.failed = true
+		im.fail(n, "cannot evaluate the value: %s", importing.Printable(why))
 	}
 	return why != ""
 }
@@ -91,10 +90,9 @@ func dropped(names string) []field {
 // ignored leaves out a field that has no meaning here, with a note.
 func ignored(why string) conversion {
 	return func(im *importer, n node) any {
-		if empty(n.v) {
-			return nil
+		if !empty(n.v) {
+			im.ignore(n, "%s", why)
 		}
-		im.ignore(n, "%s", why)
 		return nil
 	}
 }
@@ -113,6 +111,14 @@ func empty(v any) bool {
 	return v == nil || lengthOf(v) == 0
 }
 
+// unlessEmpty returns a list or a table, or nil to omit it if it has no entries.
+func unlessEmpty[S ~[]E, E any](entries S) any {
+	if len(entries) == 0 {
+		return nil
+	}
+	return entries
+}
+
 // expectShape refuses the current resource if ok is false and the value is not empty.
 // expected describes the required shape. It returns ok, or false if the value is
 // unresolved.
@@ -121,8 +127,7 @@ func (im *importer) expectShape(n node, ok bool, expected string) bool {
 		return false
 	}
 	if !ok && !empty(n.v) {
-		im.refuse(n, "%.80q: must be %s", importing.Printable(n.text()), expected)
-		im.failed = true
+		im.fail(n, "%.80q: must be %s", importing.Printable(n.text()), expected)
 	}
 	return ok
 }
@@ -141,8 +146,7 @@ func unsupported(why string) conversion {
 func fatal(why string) conversion {
 	return func(im *importer, n node) any {
 		if !empty(n.v) {
-			im.refuse(n, "%s", why)
-			im.failed = true
+			im.fail(n, "%s", why)
 		}
 		return nil
 	}
@@ -170,10 +174,7 @@ func object(all []field) conversion {
 		if !im.expectShape(n, n.isObject(), "an object") {
 			return nil
 		}
-		if out := im.fields(n, all); len(out) > 0 {
-			return out
-		}
-		return nil
+		return unlessEmpty(im.fields(n, all))
 	}
 }
 
@@ -195,10 +196,7 @@ func each(do conversion) conversion {
 				out = append(out, v)
 			}
 		}
-		if len(out) == 0 {
-			return nil
-		}
-		return out
+		return unlessEmpty(out)
 	}
 }
 

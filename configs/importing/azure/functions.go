@@ -475,10 +475,8 @@ func (s *scope) apply(lambda *expression, values ...any) any {
 		return unresolved("expected a lambda as the argument")
 	}
 	inner := *s
-	inner.lambda = maps.Clone(s.lambda)
-	if inner.lambda == nil {
-		inner.lambda = map[string]any{}
-	}
+	inner.lambda = map[string]any{}
+	maps.Copy(inner.lambda, s.lambda)
 	for i, name := range lambda.args[:min(last, len(values))] {
 		inner.lambda[strings.ToLower(name.text)] = values[i]
 	}

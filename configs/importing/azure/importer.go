@@ -153,6 +153,12 @@ func (im *importer) resource(r *resource) {
 	}
 }
 
+// fail refuses the current resource because of the value at n.
+func (im *importer) fail(n node, format string, args ...any) {
+	im.refuse(n, format, args...)
+	im.failed = true
+}
+
 // setServiceName records the name of the first API Management service found.
 func (im *importer) setServiceName(name string) {
 	if im.service == "" && !hasUnresolved(name) {
@@ -260,4 +266,12 @@ func (im *importer) resolvedName(r *resource, what string) (string, bool) {
 		return name, true
 	}
 	return "", false
+}
+
+// nameOr returns the given name, or else the result of resolvedName if it is empty or unresolved.
+func (im *importer) nameOr(given string, r *resource, what string) (string, bool) {
+	if given == "" || hasUnresolved(given) {
+		return im.resolvedName(r, what)
+	}
+	return given, true
 }

@@ -162,12 +162,9 @@ func (im *importer) freeFileName(name, extension string) string {
 // values are not copied.
 func (im *importer) namedValue(r *resource) {
 	p := r.properties
-	name := p.get("displayName").text()
-	if name == "" || hasUnresolved(name) {
-		var ok bool
-		if name, ok = im.resolvedName(r, "named value"); !ok {
-			return
-		}
+	name, ok := im.nameOr(p.get("displayName").text(), r, "named value")
+	if !ok {
+		return
 	}
 	body := table{{"name", name}}
 	value := p.get("value")

@@ -84,10 +84,7 @@ func keyParameterNames(im *importer, n node) any {
 	if im.refuseUnresolved(n) {
 		return nil
 	}
-	if names := im.fields(n, members("header query", keepText)); len(names) > 0 {
-		return names
-	}
-	return nil
+	return unlessEmpty(im.fields(n, members("header query", keepText)))
 }
 
 // setProductPolicy sets the policies of a product. ok is false if they could not be read.
@@ -153,10 +150,9 @@ func (d *draft) withAPIs(product *element) table {
 	for _, api := range d.apisOf(product) {
 		names = append(names, api.name)
 	}
-	if len(names) == 0 {
-		return product.body
-	}
-	return append(slices.Clip(product.body), member{"apis", names})
+	body := slices.Clip(product.body)
+	body.Set("apis", unlessEmpty(names))
+	return body
 }
 
 // unguardedProducts refuses the products whose policies were refused. It also refuses APIs

@@ -45,11 +45,8 @@ func (im *importer) profile(r *resource) {
 	}
 	endpoints := r.properties.get("endpoints")
 	im.expectShape(endpoints, endpoints.isList(), "a list of endpoints")
-	if im.failed {
-		return
-	}
 	e := &element{at: r.node, name: name, body: body}
-	if !im.add(profiles, e) {
+	if im.failed || !im.add(profiles, e) {
 		return
 	}
 	for _, reference := range []string{r.name(), r.properties.get("dnsConfig").get("relativeName").text(), r.properties.get("dnsConfig").get("fqdn").text()} {
@@ -67,18 +64,11 @@ func (im *importer) profile(r *resource) {
 // else the resource's.
 func (im *importer) profileName(r *resource) (string, bool) {
 	at := r.properties.get("dnsConfig").get("relativeName")
-	name := strings.ToLower(strings.Trim(at.text(), "."))
-	if name == "" || hasUnresolved(name) {
-		if hasUnresolved(name) {
-			im.change(at, "cannot evaluate the DNS name (%s); using the name of the resource", importing.Printable(unresolvedReason(at.text())))
-		}
-		var ok bool
-		if name, ok = im.resolvedName(r, "profile"); !ok {
-			return "", false
-		}
-		name = strings.ToLower(name)
+	if hasUnresolved(at.text()) {
+		im.change(at, "cannot evaluate the DNS name (%s); using the name of the resource", importing.Printable(unresolvedReason(at.text())))
 	}
-	return name, true
+	name, ok := im.nameOr(strings.Trim(at.text(), "."), r, "profile")
+	return strings.ToLower(name), ok
 }
 
 // monitor converts a monitorConfig. Azure accepts any certificate, and so do
@@ -230,9 +220,6 @@ func (im *importer) endpoint(e *element, r *resource) {
 		}
 	}
 	part.body = body
-	if im.failed {
-		part.refusal = "refused"
-	}
 	im.addPart(e, part)
 }
 
@@ -296,14 +283,11 @@ func (im *importer) target(r *resource, kind string, body *table) {
 		im.change(id, "assuming the app's default host name %s; change target if the app uses a different one", host)
 		body.Set("target", host)
 	case id.exists() || kind == "azureendpoints":
-		im.refuse(id, "the endpoint refers to an Azure resource whose host name is not in the file; add a target")
-		im.failed = true
+		im.fail(id, "the endpoint refers to an Azure resource whose host name is not in the file; add a target")
 	case strings.TrimSpace(target.text()) != "":
-		im.refuse(target, "%q is neither a fully qualified host name nor an IP address", importing.Printable(target.text()))
-		im.failed = true
+		im.fail(target, "%q is neither a fully qualified host name nor an IP address", importing.Printable(target.text()))
 	default:
-		im.refuse(r.node, "the endpoint has no target")
-		im.failed = true
+		im.fail(r.node, "the endpoint has no target")
 	}
 }
 

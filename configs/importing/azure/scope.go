@@ -3,6 +3,7 @@ package azure
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"strconv"
 	"strings"
 
@@ -30,8 +31,7 @@ func (b *budget) take(size int) bool {
 
 // scope holds the values that the expressions of one template can refer to.
 type scope struct {
-	parameters map[string]any // by name in lower case, evaluated
-	unset      map[string]string
+	parameters map[string]any // by name in lower case, evaluated; unresolved if they have no value
 	variables  any            // not evaluated
 	known      map[string]any // variables, evaluated, by name in lower case
 	resources  node           // of the template, not evaluated
@@ -45,11 +45,10 @@ type scope struct {
 
 // evaluate returns a value of a template with its expressions replaced.
 func (s *scope) evaluate(v any) any {
+	defer func() { s.depth-- }()
 	if s.depth++; s.depth > maxEvaluate+maxDepth {
-		s.depth--
 		return unresolved("the expressions are nested too deeply or refer to each other")
 	}
-	defer func() { s.depth-- }()
 	if !s.budget.take(len(importing.Text(v))) {
 		return unresolved("the template produces too much data")
 	}
@@ -123,12 +122,9 @@ func (s *scope) expandLoop(loop map[string]any) any {
 // with returns the scope for iteration i of a copy loop.
 func (s *scope) with(name string, i int) *scope {
 	inner := *s
-	inner.copies = map[string]int{"": i, strings.ToLower(name): i}
-	for other, at := range s.copies {
-		if _, own := inner.copies[other]; !own {
-			inner.copies[other] = at
-		}
-	}
+	inner.copies = map[string]int{}
+	maps.Copy(inner.copies, s.copies)
+	inner.copies[""], inner.copies[strings.ToLower(name)] = i, i
 	return &inner
 }
 
@@ -174,12 +170,8 @@ func intOf(v any) (int, bool) {
 
 // parameter returns the value of a parameter.
 func (s *scope) parameter(name string) any {
-	key := strings.ToLower(name)
-	if v, known := s.parameters[key]; known {
+	if v, known := s.parameters[strings.ToLower(name)]; known {
 		return v
-	}
-	if why := s.unset[key]; why != "" {
-		return unresolved(why)
 	}
 	return unresolved(fmt.Sprintf("parameter %.60q is not declared", name))
 }

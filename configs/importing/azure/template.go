@@ -29,12 +29,13 @@ func (im *importer) template(n node, s *scope) {
 // parameters by name in lower case.
 func scopeOf(n node, given map[string]any, b *budget) *scope {
 	s := &scope{
-		parameters: map[string]any{}, unset: map[string]string{}, variables: n.get("variables").v, resources: n.get("resources"),
+		parameters: map[string]any{}, variables: n.get("variables").v, resources: n.get("resources"),
 		known: map[string]any{}, outputs: map[string]any{}, copies: map[string]int{}, budget: b,
 	}
 	declared := n.get("parameters")
 	for _, name := range declared.keys() {
-		s.unset[strings.ToLower(name)] = "parameter '" + name + "' has no value; give it a defaultValue or add a parameters file"
+		why := "parameter '" + name + "' has no value; give it a defaultValue or add a parameters file"
+		s.parameters[strings.ToLower(name)] = unresolved(why)
 	}
 	for _, name := range declared.keys() {
 		key := strings.ToLower(name)

@@ -31,9 +31,7 @@ func unresolvedReason(text string) string {
 func firstUnresolved(v any) string {
 	switch v := v.(type) {
 	case string:
-		if hasUnresolved(v) {
-			return unresolvedReason(v)
-		}
+		return unresolvedReason(v)
 	case []any:
 		for _, item := range v {
 			if why := firstUnresolved(item); why != "" {

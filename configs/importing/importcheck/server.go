@@ -175,5 +175,5 @@ func (s *server) tree(root routing.ProfileID) []routing.ProfileID {
 		}
 		return out
 	}
-	return routing.WalkProfiles(root, children, func(routing.ProfileID, map[routing.ProfileID]bool) bool { return true })
+	return routing.WalkProfiles(root, children, nil)
 }

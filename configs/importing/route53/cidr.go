@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"meridian/configs/netparse"
 	"meridian/routing"
 )
 
@@ -80,7 +81,7 @@ func (t *translator) ipBased(g *Group, endpoints []endpoint) *profile {
 func assignRanges(endpoints []endpoint, owners map[netip.Prefix]int) {
 	var starts []netip.Addr
 	for block := range owners {
-		starts = append(starts, block.Addr(), cmp.Or(lastAddr(block).Next(), block.Addr()))
+		starts = append(starts, block.Addr(), cmp.Or(netparse.LastOf(block).Next(), block.Addr()))
 	}
 	slices.SortFunc(starts, netip.Addr.Compare)
 	starts = slices.Compact(starts)
@@ -88,7 +89,7 @@ func assignRanges(endpoints []endpoint, owners map[netip.Prefix]int) {
 		for bits := first.BitLen(); bits >= 0; bits-- {
 			block := netip.PrefixFrom(first, bits).Masked()
 			if owner, found := owners[block]; found {
-				r := routing.AddrRange{First: first, Last: lastAddr(block)}
+				r := routing.AddrRange{First: first, Last: netparse.LastOf(block)}
 				if i+1 < len(starts) && block.Contains(starts[i+1]) {
 					r.Last = starts[i+1].Prev()
 				}
@@ -97,13 +98,4 @@ func assignRanges(endpoints []endpoint, owners map[netip.Prefix]int) {
 			}
 		}
 	}
-}
-
-func lastAddr(block netip.Prefix) netip.Addr {
-	raw := block.Addr().AsSlice()
-	for bit := block.Bits(); bit < 8*len(raw); bit++ {
-		raw[bit/8] |= 0x80 >> (bit % 8)
-	}
-	last, _ := netip.AddrFromSlice(raw)
-	return last
 }
