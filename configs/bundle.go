@@ -221,19 +221,16 @@ func (b *Bundle) File(name string) *File {
 
 var errInvalidDocument = errors.New("the service document has errors")
 
-// indented returns indented JSON, or the input unchanged if indenting it would exceed
+// Indented returns the document as indented JSON, or unchanged if indenting it would exceed
 // the document limits.
-func indented(document []byte) []byte {
+func (b *Bundle) Indented() []byte {
 	var buf bytes.Buffer
-	if json.Indent(&buf, document, "", "  ") != nil || yamldoc.Oversize(buf.Bytes()) != "" {
-		return document
+	if json.Indent(&buf, b.Document, "", "  ") != nil || yamldoc.Oversize(buf.Bytes()) != "" {
+		return b.Document
 	}
 	buf.WriteByte('\n')
 	return buf.Bytes()
 }
-
-// Indented returns the document as indented JSON.
-func (b *Bundle) Indented() []byte { return indented(b.Document) }
 
 // maxFiles is the maximum number of files that a document may refer to.
 const maxFiles = 5000

@@ -61,6 +61,7 @@ func (b *Bundle) compile(o Options, inheriting map[string]bool) (*Service, error
 		FailoverDelays:   map[routing.ProfileName]time.Duration{},
 		ClientCacheTimes: map[routing.ProfileName]time.Duration{},
 		profileAt:        map[routing.ProfileName]int{},
+		zoneAt:           map[dnswire.Name]int{},
 	}
 	c.r.Check(yamldoc.Top("name"), netparse.CheckLabel(c.out.Name))
 	c.zone = yamldoc.Parsed(c.r, b.doc.Zone, yamldoc.Top("zone"), dnswire.ParseHostName)
@@ -87,7 +88,7 @@ func (c *compiler) compileParts() {
 	profiles := &profileCompiler{compiler: c, locations: locations, checks: checks, byName: c.out.profileAt}
 	profiles.compile()
 
-	zones := &zoneCompiler{compiler: c, profiles: profiles, zoneAt: map[dnswire.Name]int{}}
+	zones := &zoneCompiler{compiler: c, profiles: profiles}
 	zones.compile()
 	zones.nameServerTTL()
 	zones.allowedSources()

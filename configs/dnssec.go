@@ -48,7 +48,7 @@ func (c *zoneCompiler) dnssec() {
 
 // nestedZone checks that a zone is signed like the served zone around it, if there is one.
 func (c *zoneCompiler) nestedZone(zone *dnsconfig.Zone, list *yamldoc.Path) {
-	outer := c.zoneOf(zone.Origin.Parent())
+	outer := c.out.zoneOf(zone.Origin.Parent())
 	if outer == nil || c.out.DNSSECOf(outer.Origin).Enabled == zone.Signed {
 		return
 	}
@@ -97,7 +97,7 @@ func (c *zoneCompiler) dnssecZones(list *yamldoc.Path) {
 		if !c.r.Check(p, err) || !c.r.Unique(taken, string(origin), i, p, "%s is already listed as zones[%d]", yamldoc.Quote(d.Name)) {
 			continue
 		}
-		if _, served := c.zoneAt[origin]; !served && c.zone != "" {
+		if _, served := c.out.zoneAt[origin]; !served && c.zone != "" {
 			c.r.Fail(p, "%s is not a served zone; must be %s or an entry of hostnames with dns: zone", yamldoc.Quote(d.Name),
 				c.doc.Zone)
 		}

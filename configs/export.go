@@ -32,7 +32,7 @@ func (b *Bundle) writeTo(dir string) error {
 	if err != nil {
 		return err
 	}
-	errs := []error{root.WriteFile(bundleName, indented(b.Document), 0o644)}
+	errs := []error{root.WriteFile(bundleName, b.Indented(), 0o644)}
 	for _, f := range b.Files {
 		name := filepath.FromSlash(f.Name)
 		errs = append(errs, root.MkdirAll(filepath.Dir(name), 0o755), root.WriteFile(name, f.Data, 0o644))

@@ -189,7 +189,7 @@ func (c *hostCompiler) existingNames() map[string]bool {
 		out[hostText(c.out.Zones[i].Origin)] = true
 	}
 	add := func(name dnswire.Name) {
-		for ; !out[hostText(name)] && c.zones.zoneOf(name) != nil; name = name.Parent() {
+		for ; !out[hostText(name)] && c.out.zoneOf(name) != nil; name = name.Parent() {
 			out[hostText(name)] = true
 		}
 	}
@@ -244,7 +244,7 @@ func (c *hostCompiler) mentionCheckedHosts() {
 
 // profileAnswering returns the profile whose own name or wildcard matches a DNS name.
 func (c *hostCompiler) profileAnswering(name dnswire.Name) (routing.ProfileName, bool) {
-	if c.zones.zoneOf(name) == nil {
+	if c.out.zoneOf(name) == nil {
 		return "", false
 	}
 	profile := c.profileName(c.out.hostIndex.source(hostText(name)) + ".")
@@ -258,7 +258,7 @@ func (c *hostCompiler) indexAliases() {
 		switch own, answered := c.profileAnswering(h.name); {
 		case !answered && h.doc.DNS != "zone" && h.profile != "":
 			wildcards := c.out.hostIndex.suffixes
-			if c.zones.zoneOf(h.name) != nil {
+			if c.out.zoneOf(h.name) != nil {
 				wildcards = c.out.hostIndex.dnsWildcards
 			}
 			c.out.assign(hostText(h.name), hostOwner{routing.ProfileID(c.profiles.byName[h.profile]), HostDeclared}, wildcards)
@@ -310,7 +310,7 @@ func (c *hostCompiler) indexAPIHosts() {
 			switch profiles, undeclared := candidates[host]; {
 			case !undeclared:
 				// The API also serves the names that other records hide from a DNS wildcard.
-				if wildcard && c.zones.zoneOf(dnswire.Name(host+".")) != nil {
+				if wildcard && c.out.zoneOf(dnswire.Name(host+".")) != nil {
 					x.suffixes[parent] = hostOwner{x.find(host).profile, HostInferred}
 				}
 			case len(profiles) == 1:
@@ -377,7 +377,7 @@ func (c *hostCompiler) warnOfUndeclaredHosts(candidates map[string][]routing.Pro
 			p := yamldoc.Top("apis").Item(i).Key("hosts").Item(j)
 			delete(candidates, host)
 			problem, fix := "is not in a served zone or under hostnames", "list it under hostnames with its profile"
-			if zone := c.zones.zoneOf(dnswire.Name(host + ".")); zone != nil {
+			if zone := c.out.zoneOf(dnswire.Name(host + ".")); zone != nil {
 				problem, fix = "has no address in its zone", "add a profile of that name"
 				if hostText(zone.Origin) != host {
 					fix += ", or a CNAME record that points to one"

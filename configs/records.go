@@ -51,7 +51,7 @@ func (c *zoneCompiler) records() {
 	c.warnRoutedRecords()
 	c.out.Zones[0].Records = slices.Grow(c.out.Zones[0].Records, len(records))
 	for i := range records {
-		zone := c.zoneOf(records[i].Name)
+		zone := c.out.zoneOf(records[i].Name)
 		if zone == nil {
 			continue
 		}
@@ -138,12 +138,6 @@ func isProfileType(kind string) bool {
 // isAddress reports whether a record type leads to addresses.
 func isAddress(kind string) bool { return slices.Contains([]string{"A", "AAAA", "CNAME"}, kind) }
 
-// wildcard describes the records of one wildcard.
-type wildcard struct {
-	name    dnswire.Name
-	address bool // A, AAAA or CNAME
-}
-
 // warnShadowedWildcards warns about names that a wildcard does not match only because
 // records exist at or below them (RFC 4592 §2.2.1).
 func (c *zoneCompiler) warnShadowedWildcards(zone *dnsconfig.Zone) {
@@ -151,7 +145,7 @@ func (c *zoneCompiler) warnShadowedWildcards(zone *dnsconfig.Zone) {
 		!slices.ContainsFunc(slices.Collect(maps.Keys(zone.Profiles)), dnswire.Name.IsWildcard) {
 		return
 	}
-	s := wildcardChecker{c, zone, map[dnswire.Name]*wildcard{}, make(map[dnswire.Name]bool, len(zone.Records)), map[dnswire.Name]bool{}}
+	s := wildcardChecker{c, zone, map[dnswire.Name]bool{}, make(map[dnswire.Name]bool, len(zone.Records)), map[dnswire.Name]bool{}}
 	s.read()
 	s.warn()
 }
@@ -160,8 +154,8 @@ func (c *zoneCompiler) warnShadowedWildcards(zone *dnsconfig.Zone) {
 type wildcardChecker struct {
 	*zoneCompiler
 	zone      *dnsconfig.Zone
-	wildcards map[dnswire.Name]*wildcard // by the wildcard's parent name
-	holds     map[dnswire.Name]bool      // names that have records; true if one is an address or a delegation
+	wildcards map[dnswire.Name]bool // the parents of wildcards; true if the wildcard has an address
+	holds     map[dnswire.Name]bool // names that have records; true if one is an address or a delegation
 	reported  map[dnswire.Name]bool
 }
 
@@ -174,15 +168,12 @@ func (s *wildcardChecker) read() {
 			continue
 		}
 		above := r.Name.Parent()
-		if s.wildcards[above] == nil {
-			s.wildcards[above] = &wildcard{name: r.Name}
-		}
-		s.wildcards[above].address = s.wildcards[above].address || isAddress(kind)
+		s.wildcards[above] = s.wildcards[above] || isAddress(kind)
 	}
 	for name := range s.zone.Profiles {
 		s.holds[name] = true
 		if name.IsWildcard() {
-			s.wildcards[name.Parent()] = &wildcard{name: name, address: true}
+			s.wildcards[name.Parent()] = true
 		}
 	}
 	for _, server := range s.zone.NameServers {
@@ -207,9 +198,10 @@ func (s *wildcardChecker) warn() {
 // start with an underscore, which are not hosts.
 func (s *wildcardChecker) checkAncestors(from dnswire.Name, report func(problem string)) {
 	for name := from; name != s.zone.Origin && name.IsSubdomainOf(s.zone.Origin); name = name.Parent() {
-		w := s.wildcards[name.Parent()]
+		hasAddress, hasWildcard := s.wildcards[name.Parent()]
 		own, exists := s.holds[name]
-		if w == nil || s.reported[name] || name.IsWildcard() || strings.HasPrefix(string(name), "_") || exists && (own || !w.address) {
+		isHost := !name.IsWildcard() && !strings.HasPrefix(string(name), "_")
+		if !hasWildcard || !isHost || s.reported[name] || exists && (own || !hasAddress) {
 			continue
 		}
 		s.reported[name] = true
@@ -217,7 +209,8 @@ func (s *wildcardChecker) checkAncestors(from dnswire.Name, report func(problem 
 		if name != from {
 			because = "exists as a parent of " + from.String()
 		}
-		report(name.String() + " " + because + ", so the wildcard " + w.name.String() + " does not match it (RFC 4592); add an address record for it if it needs one")
+		report(name.String() + " " + because + ", so the wildcard *." + name.Parent().String() +
+			" does not match it (RFC 4592); add an address record for it if it needs one")
 	}
 }
 

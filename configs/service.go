@@ -80,6 +80,7 @@ type Service struct {
 
 	hostIndex hostIndex
 	profileAt map[routing.ProfileName]int // index into Plan.Profiles
+	zoneAt    map[dnswire.Name]int        // index into Zones, by origin
 
 	Overrides []geo.Override
 	Latency   *File // the geo.latency file; nil if not set

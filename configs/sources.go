@@ -69,7 +69,7 @@ func (c *zoneCompiler) profileSources() dnsconfig.ProfileSources {
 // checkNameServerSources rejects a name server that the clients of a zone could not look up.
 func (c *zoneCompiler) checkNameServerSources() {
 	for i, server := range c.out.Zones[0].NameServers {
-		home := c.zoneOf(server.Name)
+		home := c.out.zoneOf(server.Name)
 		isWider := func(z dnsconfig.Zone) bool { return home != nil && !home.Sources.Covers(z.Sources) }
 		if at := slices.IndexFunc(c.out.Zones, isWider); at >= 0 {
 			c.r.Fail(yamldoc.Top("nameServers").Item(i).Key("name"), "clients of the zone %s could not look up this name, "+
@@ -136,7 +136,7 @@ func (w *sourceWalk) profile(id routing.ProfileID, flatten bool) (hidden string)
 }
 
 func (w *sourceWalk) name(name dnswire.Name) (hidden string) {
-	z := w.zoneOf(name)
+	z := w.out.zoneOf(name)
 	if z == nil {
 		return w.hostname(name)
 	}
@@ -205,14 +205,4 @@ func (s *Service) WidenedSources(next *Service) (out []string) {
 	}
 	slices.Sort(out)
 	return slices.Compact(out)
-}
-
-// zoneOf returns the innermost zone that contains a name, or nil.
-func (s *Service) zoneOf(name dnswire.Name) (found *dnsconfig.Zone) {
-	for i := range s.Zones {
-		if z := &s.Zones[i]; name.IsSubdomainOf(z.Origin) && (found == nil || len(z.Origin) > len(found.Origin)) {
-			found = z
-		}
-	}
-	return found
 }

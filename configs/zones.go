@@ -17,7 +17,6 @@ type zoneCompiler struct {
 	*compiler
 	profiles *profileCompiler
 
-	zoneAt    map[dnswire.Name]int // index into out.Zones, by origin
 	hostnames []hostname
 }
 
@@ -52,15 +51,15 @@ func (c *zoneCompiler) compile() {
 }
 
 func (c *zoneCompiler) addZone(origin dnswire.Name, servers []dnsconfig.NameServer) {
-	c.zoneAt[origin] = len(c.out.Zones)
+	c.out.zoneAt[origin] = len(c.out.Zones)
 	c.out.Zones = append(c.out.Zones, dnsconfig.Zone{Origin: origin, NameServers: servers, Profiles: map[dnswire.Name]routing.ProfileID{}})
 }
 
 // zoneOf returns the innermost served zone that contains a name, or nil if there is none.
-func (c *zoneCompiler) zoneOf(name dnswire.Name) *dnsconfig.Zone {
+func (s *Service) zoneOf(name dnswire.Name) *dnsconfig.Zone {
 	for ; name != "" && name != dnswire.Root; name = name.Parent() {
-		if at, ok := c.zoneAt[name]; ok {
-			return &c.out.Zones[at]
+		if at, ok := s.zoneAt[name]; ok {
+			return &s.Zones[at]
 		}
 	}
 	return nil
@@ -73,14 +72,14 @@ func (c *zoneCompiler) placeProfile(id routing.ProfileID) {
 	if err != nil || c.profiles.byName[profile] != int(id) { // already reported
 		return
 	}
-	text, zone := yamldoc.Quote(string(profile)), c.zoneOf(name)
+	text, zone := yamldoc.Quote(string(profile)), c.out.zoneOf(name)
 	switch {
 	case zone == nil:
 		c.r.Fail(p, "%s is not in a served zone; list its zone under hostnames with dns: zone, or remove the trailing dot for a name in %s", text, c.doc.Zone)
 		return
 	case name == zone.Origin && c.profiles.answersCNAME(id):
 		c.r.Fail(p, "profile %s answers with a CNAME, which is not allowed at the zone apex; set flatten: true", text)
-	case zone.Origin == c.zone && c.profiles.origins[id].doc != nil && c.zoneOf(dnswire.Name(profile+".")) != nil:
+	case zone.Origin == c.zone && c.profiles.origins[id].doc != nil && c.out.zoneOf(dnswire.Name(profile+".")) != nil:
 		c.r.Warn(p, "%s is relative to the zone, so its DNS name is %s; add a trailing dot if it is a full name", text, hostText(name))
 	}
 	zone.Profiles[name] = id
@@ -308,7 +307,7 @@ func (c *zoneCompiler) linkHostname(h *hostname) {
 			names = append(names, c.doc.Profiles[i].Name)
 		}
 		c.r.Fail(h.at.Key("profile"), "%s is not a profile of this document%s", yamldoc.Quote(h.doc.Profile), Meant(h.doc.Profile, names))
-	case !exists && isZone && len(c.zoneOf(h.name).Profiles) > 0: // the apex needs no address
+	case !exists && isZone && len(c.out.zoneOf(h.name).Profiles) > 0: // the apex needs no address
 	case !exists:
 		c.r.Fail(h.at, "%s points to the gateway profile, which does not exist; set profile, or add locations or a profile named %s", yamldoc.Quote(h.doc.Name), c.out.Name)
 	case !isZone || string(profile) == string(h.name):
@@ -316,6 +315,6 @@ func (c *zoneCompiler) linkHostname(h *hostname) {
 	case c.profiles.answersCNAME(routing.ProfileID(at)):
 		c.r.Fail(h.at.Key("dns"), "zone cannot be used because profile %s answers with a CNAME, which is not allowed at a zone apex; set flatten: true on the profile, or use dns: cname", profile)
 	default:
-		h.profile, c.zoneOf(h.name).Profiles[h.name] = profile, routing.ProfileID(at)
+		h.profile, c.out.zoneOf(h.name).Profiles[h.name] = profile, routing.ProfileID(at)
 	}
 }

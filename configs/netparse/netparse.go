@@ -60,18 +60,13 @@ func ClientAddr(text string) (netip.Addr, error) {
 
 // Network parses a CIDR prefix without host bits, or a single address.
 func Network(text string) (netip.Prefix, error) {
-	wrong := fmt.Errorf("%s must be an IP address or a network in CIDR notation, such as 203.0.113.0/24",
-		yamldoc.Quote(text))
-	if !strings.Contains(text, "/") {
-		a, err := ClientAddr(text)
-		if err != nil {
-			return netip.Prefix{}, wrong
-		}
+	if a, err := ClientAddr(text); err == nil {
 		return netip.PrefixFrom(a, a.BitLen()), nil
 	}
 	prefix, err := netip.ParsePrefix(text)
 	if err != nil || prefix.Addr().Is4In6() {
-		return netip.Prefix{}, wrong
+		return netip.Prefix{}, fmt.Errorf("%s must be an IP address or a network in CIDR notation, such as 203.0.113.0/24",
+			yamldoc.Quote(text))
 	}
 	if prefix != prefix.Masked() {
 		return netip.Prefix{}, fmt.Errorf("%s has host bits set; did you mean %s?", yamldoc.Quote(text), prefix.Masked())
@@ -106,20 +101,12 @@ func Server(text string, port uint16) (netip.AddrPort, error) {
 // Listen parses a listen address of the form IP:port or :port, and returns the IP
 // address. It returns the zero Addr for :port.
 func Listen(text string) (netip.Addr, error) {
-	wrong := fmt.Errorf("%s must be IP:port or :port with a port between 0 and 65535, such as 0.0.0.0:53 or [::]:53", yamldoc.Quote(text))
-	host, port, err := net.SplitHostPort(text)
-	if err != nil {
-		return netip.Addr{}, wrong
-	}
-	if _, err := strconv.ParseUint(port, 10, 16); err != nil {
-		return netip.Addr{}, wrong
-	}
-	if host == "" {
-		return netip.Addr{}, nil
-	}
-	a, err := netip.ParseAddr(host)
-	if err != nil {
-		return netip.Addr{}, wrong
+	host, port, splitErr := net.SplitHostPort(text)
+	_, portErr := strconv.ParseUint(port, 10, 16)
+	a, hostErr := netip.ParseAddr(host)
+	if splitErr != nil || portErr != nil || host != "" && hostErr != nil {
+		return netip.Addr{}, fmt.Errorf(
+			"%s must be IP:port or :port with a port between 0 and 65535, such as 0.0.0.0:53 or [::]:53", yamldoc.Quote(text))
 	}
 	return a, nil
 }

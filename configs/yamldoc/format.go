@@ -73,9 +73,6 @@ func FormatYAML(document []byte, comment string) ([]byte, error) {
 // on one line and quotes only where they are needed.
 func plainStyle(n *yaml.Node, depth int) {
 	n.Style = 0
-	if n.Kind == yaml.ScalarNode && n.Tag == "!!str" {
-		return
-	}
 	if n.Kind == yaml.MappingNode && depth > 2 && len(n.Content) <= 6 && flat(n) {
 		n.Style = yaml.FlowStyle
 	}

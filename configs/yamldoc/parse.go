@@ -177,12 +177,11 @@ type treeBuilder struct {
 
 // build returns the tree for n, or nil if n is invalid.
 func (p *treeBuilder) build(n *yaml.Node, at *Path) *Value {
+	defer func() { p.depth-- }()
 	if p.depth++; p.depth > maxDepth {
-		p.depth--
 		p.r.failAt(posOf(n), at, "is nested more than %d levels deep", maxDepth)
 		return nil
 	}
-	defer func() { p.depth-- }()
 	if p.aliasDepth > 0 {
 		if p.aliased++; p.aliased > maxAliased {
 			p.r.failAt(posOf(n), nil, "the aliases expand to more than %d values", maxAliased)
