@@ -1,7 +1,6 @@
 package intent
 
 import (
-	"encoding/hex"
 	"fmt"
 	"strconv"
 	"time"
@@ -29,12 +28,11 @@ func (t Time) String() string { return fmt.Sprintf("%016x", uint64(t)) }
 
 // ParseTime parses the output of Time.String.
 func ParseTime(s string) (Time, error) {
-	raw, err := hex.DecodeString(s)
-	if err != nil || len(raw) != 8 {
+	n, err := strconv.ParseUint(s, 16, 64)
+	if err != nil || len(s) != 16 {
 		return 0, fmt.Errorf("time %.40q: must be 16 hexadecimal digits", s)
 	}
-	n, err := strconv.ParseUint(s, 16, 64)
-	return Time(n), err
+	return Time(n), nil
 }
 
 // MarshalText implements encoding.TextMarshaler.

@@ -34,9 +34,7 @@ func (v Value) canonical() (Value, error) {
 	if len(v.Seen) == 0 {
 		v.Seen = nil
 	}
-	if len(v.Bypass) == 0 {
-		v.Bypass = nil
-	}
+	v.Bypass = nilIfEmpty(v.Bypass)
 	if err := v.Validate(); err != nil {
 		return v, err
 	}
@@ -72,4 +70,11 @@ func decode(what string, data []byte, v any) error {
 		return fmt.Errorf("decoding %s: %w", what, err)
 	}
 	return nil
+}
+
+func nilIfEmpty[T any](list []T) []T {
+	if len(list) == 0 {
+		return nil
+	}
+	return list
 }

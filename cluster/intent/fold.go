@@ -1,6 +1,7 @@
 package intent
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -262,10 +263,7 @@ type layerStack struct {
 // by returns the effective override, ignoring drills, or nil if the plan's setting
 // applies.
 func (s *layerStack) by() *Held {
-	if timed := s.effective[Timed]; timed != nil {
-		return timed
-	}
-	return s.effective[Standing]
+	return cmp.Or(s.effective[Timed], s.effective[Standing])
 }
 
 func (s *layerStack) text() string {

@@ -138,21 +138,8 @@ func DecodeNode(data []byte) (n Node, err error) {
 	if err := n.Validate(); err != nil {
 		return Node{}, fmt.Errorf("decoding node: %w", err)
 	}
-	if len(n.Gateways) == 0 {
-		n.Gateways = nil
-	}
-	if len(n.NameServers) == 0 {
-		n.NameServers = nil
-	}
-	if len(n.Routed) == 0 {
-		n.Routed = nil
-	}
-	if len(n.RoutedGateways) == 0 {
-		n.RoutedGateways = nil
-	}
-	if len(n.Features) == 0 {
-		n.Features = nil
-	}
+	n.Gateways, n.NameServers, n.Features = nilIfEmpty(n.Gateways), nilIfEmpty(n.NameServers), nilIfEmpty(n.Features)
+	n.Routed, n.RoutedGateways = nilIfEmpty(n.Routed), nilIfEmpty(n.RoutedGateways)
 	return n, nil
 }
 
