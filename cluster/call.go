@@ -75,11 +75,10 @@ func (s *streams) use(ctx context.Context, c *callConn, to NodeID, r request) (a
 	deadline, _ := ctx.Deadline()
 	r.timeout = time.Until(deadline)
 	a, sent, err = c.roundTrip(ctx, r)
-	if err != nil {
-		return a, sent, err
+	if err == nil {
+		s.pool.put(c, to)
 	}
-	s.pool.put(c, to)
-	return a, true, nil
+	return a, sent, err
 }
 
 // MaxBody is the maximum size of a request or response body, in bytes.

@@ -350,7 +350,7 @@ func onLoopback(t testing.TB) (s *streams, to NodeID) {
 				t.Error(err)
 			}
 		})
-		roster = append(roster, Peer{ID: id.ID(), Streams: n.addr()})
+		roster = append(roster, Peer{ID: id.ID(), Streams: n.listener.Addr().String()})
 		s = n
 	}
 	return s, roster[0].ID

@@ -77,14 +77,12 @@ func (s *callServer) serve(accepting, working context.Context, conn net.Conn, fr
 	defer context.AfterFunc(working, func() { conn.Close() })()
 	stream := &callStream{callServer: s, conn: conn, in: bufio.NewReader(conn), from: from}
 	for wait := headerTimeout; ; wait = serverIdleTimeout {
-		err := stream.next(accepting, working, wait)
-		if err == nil {
-			continue
+		if err := stream.next(accepting, working, wait); err != nil {
+			if errors.Is(err, errProtocol) {
+				s.malformed(from, err)
+			}
+			return
 		}
-		if errors.Is(err, errProtocol) {
-			s.malformed(from, err)
-		}
-		return
 	}
 }
 

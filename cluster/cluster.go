@@ -264,13 +264,13 @@ func (c *Cluster) DialRelay(ctx context.Context, to NodeID) (net.Conn, error) {
 }
 
 // Relays returns the listener for relay connections. Each connection has a method Peer() NodeID.
-func (c *Cluster) Relays() net.Listener { return c.streams.relays() }
+func (c *Cluster) Relays() net.Listener { return c.streams.relay }
 
 // GossipAddr returns the gossip address that this node advertises to other nodes.
 func (c *Cluster) GossipAddr() string { return c.transport.advertise.String() }
 
 // StreamsAddr returns the listen address for peer streams.
-func (c *Cluster) StreamsAddr() string { return c.streams.addr() }
+func (c *Cluster) StreamsAddr() string { return c.streams.listener.Addr().String() }
 
 // Keys returns the ring of gossip keys.
 func (c *Cluster) Keys() *KeyRing { return c.keys }

@@ -81,32 +81,33 @@ func cutItems(b []byte) (out []item, ok bool) {
 	return out, true
 }
 
-func recordsEnvelope(items ...item) []byte {
-	b := []byte{envelopeRecords}
+func appendItems(b []byte, items []item) []byte {
 	for _, i := range items {
 		b = appendItem(b, i)
 	}
 	return b
 }
 
+func recordsEnvelope(items ...item) []byte { return appendItems([]byte{envelopeRecords}, items) }
+
+// boolByte encodes a boolean.
+func boolByte(set bool) byte {
+	if set {
+		return 1
+	}
+	return 0
+}
+
 // never is the wire encoding of a negative hello.lastSeen.
 const never = math.MaxUint16
 
 func (h hello) envelope() []byte {
-	b := appendID([]byte{envelopeHello}, h.from)
-	how := byte(0)
-	if h.packet {
-		how = 1
-	}
+	b := append(appendID([]byte{envelopeHello}, h.from), boolByte(h.packet))
 	seconds := uint16(never)
 	if h.lastSeen >= 0 {
 		seconds = uint16(min(h.lastSeen/time.Second, never-1))
 	}
-	b = binary.BigEndian.AppendUint16(append(b, how), seconds)
-	for _, s := range h.items {
-		b = appendItem(b, s)
-	}
-	return b
+	return appendItems(binary.BigEndian.AppendUint16(b, seconds), h.items)
 }
 
 func parseHello(b []byte) (h hello, ok bool) {
@@ -124,15 +125,7 @@ func parseHello(b []byte) (h hello, ok bool) {
 
 func (d digests) envelope() []byte {
 	b := appendID([]byte{envelopeDigests}, d.from)
-	if d.wantReply {
-		b = append(b, 1)
-	} else {
-		b = append(b, 0)
-	}
-	for _, i := range d.all {
-		b = appendItem(b, i)
-	}
-	return b
+	return appendItems(append(b, boolByte(d.wantReply)), d.all)
 }
 
 func parseDigests(b []byte) (d digests, ok bool) {

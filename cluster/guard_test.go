@@ -430,8 +430,8 @@ func TestStreamTable(t *testing.T) {
 	if !inside[0].grow(maxBytes) || inside[1].grow(1) {
 		t.Errorf("one stream got all memory, and another some more")
 	}
-	inside[0].end()
-	inside[0].end()
+	inside[0].Close()
+	inside[0].Close()
 	if !inside[1].grow(1) {
 		t.Errorf("memory of a stream that ended is not given back")
 	}

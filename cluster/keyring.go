@@ -124,7 +124,7 @@ func (r *KeyRing) AddKey(key []byte) (string, error) {
 	if err := r.library.AddKey(s.key); err != nil {
 		return "", fmt.Errorf("adding gossip key: %w", err)
 	}
-	r.set(append(slices.Clone(old), s))
+	r.keys.Store(new(append(slices.Clone(old), s)))
 	return s.fingerprint, nil
 }
 
@@ -141,7 +141,7 @@ func (r *KeyRing) UseKey(fingerprint string) error {
 	if err := r.library.UseKey(s.key); err != nil {
 		return fmt.Errorf("using gossip key %s: %w", fingerprint, err)
 	}
-	r.set(slices.Insert(slices.Delete(keys, i, i+1), 0, s))
+	r.keys.Store(new(slices.Insert(slices.Delete(keys, i, i+1), 0, s)))
 	return nil
 }
 
@@ -156,12 +156,10 @@ func (r *KeyRing) RemoveKey(fingerprint string) error {
 	case i == 0:
 		return fmt.Errorf("removing gossip key %s: %w", fingerprint, ErrKeyInUse)
 	default:
-		r.set(slices.Delete(keys, i, i+1))
+		r.keys.Store(new(slices.Delete(keys, i, i+1)))
 	}
 	return nil
 }
-
-func (r *KeyRing) set(keys []gossipKey) { r.keys.Store(&keys) }
 
 func find(keys []gossipKey, fingerprint string) int {
 	return slices.IndexFunc(keys, func(s gossipKey) bool { return s.fingerprint == fingerprint })

@@ -18,10 +18,11 @@ type metrics struct {
 	collector      *gossipCollector
 }
 
+func counter(name, help string, labels ...string) *prometheus.CounterVec {
+	return prometheus.NewCounterVec(prometheus.CounterOpts{Name: name, Help: help}, labels)
+}
+
 func newMetrics(g *gossip) *metrics {
-	counter := func(name, help string, labels ...string) *prometheus.CounterVec {
-		return prometheus.NewCounterVec(prometheus.CounterOpts{Name: name, Help: help}, labels)
-	}
 	return &metrics{
 		refused: counter("meridian_cluster_gossip_refused_total",
 			"Gossip packets and streams rejected, by path and reason: label, key, plain, size, compressed, malformed, flood, broken.", "path", "reason"),
@@ -176,23 +177,18 @@ type streamMetrics struct {
 
 func newStreamMetrics(openRelays func() int) *streamMetrics {
 	return &streamMetrics{
-		calls: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "meridian_cluster_calls_total", Help: "Calls made to other nodes, by result: ok, refused (the remote handler returned an error), failed.",
-		}, []string{"result"}),
+		calls: counter("meridian_cluster_calls_total",
+			"Calls made to other nodes, by result: ok, refused (the remote handler returned an error), failed.", "result"),
 		seconds: prometheus.NewHistogram(prometheus.HistogramOpts{
 			Name: "meridian_cluster_call_duration_seconds", Help: "Duration of calls to other nodes.",
 			Buckets: []float64{.0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10},
 		}),
-		served: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "meridian_cluster_calls_served_total", Help: "Calls from other nodes handled by this node, by result: ok, or the kind of error.",
-		}, []string{"result"}),
-		refused: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "meridian_cluster_streams_refused_total",
-			Help: "Peer connections rejected or closed, by reason: crowded, untrusted, handshake, malformed, busy, unserved.",
-		}, []string{"reason"}),
-		dialled: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "meridian_cluster_streams_dialled_total", Help: "Peer connections opened by this node, by protocol.",
-		}, []string{"protocol"}),
+		served: counter("meridian_cluster_calls_served_total",
+			"Calls from other nodes handled by this node, by result: ok, or the kind of error.", "result"),
+		refused: counter("meridian_cluster_streams_refused_total",
+			"Peer connections rejected or closed, by reason: crowded, untrusted, handshake, malformed, busy, unserved.", "reason"),
+		dialled: counter("meridian_cluster_streams_dialled_total",
+			"Peer connections opened by this node, by protocol.", "protocol"),
 		relays: prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "meridian_cluster_relay_connections", Help: "Open relay connections from other nodes.",
 		}, func() float64 { return float64(openRelays()) }),

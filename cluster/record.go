@@ -131,14 +131,11 @@ func parseRecord(raw []byte) (r Record, err error) {
 
 // cutText splits off a string that is prefixed with a one-byte length.
 func cutText(b []byte) (text, rest []byte, ok bool) {
-	if len(b) < 1 {
+	if len(b) == 0 || int(b[0]) >= len(b) {
 		return nil, nil, false
 	}
-	n := int(b[0])
-	if rest := b[1:]; n <= len(rest) {
-		return rest[:n], rest[n:], true
-	}
-	return nil, nil, false
+	end := 1 + int(b[0])
+	return b[1:end], b[end:], true
 }
 
 // RecordType defines how the records of one kind are read and which of them are

@@ -151,13 +151,12 @@ func (s *streams) dialRelay(ctx context.Context, to NodeID) (net.Conn, error) {
 		return nil, fmt.Errorf("opening relay connection to node %s: %w", to, err)
 	}
 	greeting, err := readGreeting(ctx, conn)
+	if err == nil && greeting != greetAccepted {
+		err = fmt.Errorf("%w (%d)", ErrRelayRefused, greeting)
+	}
 	if err != nil {
 		conn.Close()
 		return nil, fmt.Errorf("opening relay connection to node %s: %w", to, err)
-	}
-	if greeting != greetAccepted {
-		conn.Close()
-		return nil, fmt.Errorf("opening relay connection to node %s: %w (%d)", to, ErrRelayRefused, greeting)
 	}
 	return &relayConn{Conn: conn, peer: to, release: func() {}}, nil
 }

@@ -20,7 +20,7 @@ func accept(t *testing.T, s *streams) chan net.Conn {
 	out := make(chan net.Conn, 1)
 	go func() {
 		defer close(out)
-		if c, err := s.relays().Accept(); err == nil {
+		if c, err := s.relay.Accept(); err == nil {
 			out <- c
 		}
 	}()
@@ -119,9 +119,9 @@ func TestRelayRefused(t *testing.T) {
 		if got := time.Since(start); got < relayWait || got > relayWait+time.Second {
 			t.Errorf("an unaccepted connection: cut after %v, want %v", got, relayWait)
 		}
-		_ = server.relays().Close()
+		_ = server.relay.Close()
 		refused("closed", "unserved", 3)
-		if _, err := server.relays().Accept(); !errors.Is(err, net.ErrClosed) {
+		if _, err := server.relay.Accept(); !errors.Is(err, net.ErrClosed) {
 			t.Errorf("accepting after Close: got %v, want %v", err, net.ErrClosed)
 		}
 		if got := server.relay.slots.count(); got != 0 {
@@ -148,7 +148,7 @@ func TestRelayCarriesHTTP(t *testing.T) {
 			}),
 		}
 		served := make(chan error, 1)
-		go func() { served <- web.Serve(server.relays()) }()
+		go func() { served <- web.Serve(server.relay) }()
 		synctest.Wait()
 		transport := &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return s.dialRelay(ctx, to) }}
 		for range 3 {

@@ -15,9 +15,7 @@ const pushTimeout = 5 * time.Second
 var errStreamOnly = errors.New("this kind of record is only accepted over a peer stream, not over gossip")
 
 func streamOnlyEnvelope(items ...item) []byte {
-	envelope := recordsEnvelope(items...)
-	envelope[0] = envelopeStreamOnly
-	return envelope
+	return appendItems([]byte{envelopeStreamOnly}, items)
 }
 
 // pushRecords sends records to a member over a peer stream.

@@ -79,12 +79,6 @@ func newStreamsWithAuth(o Options, p authenticator) (*streams, error) {
 	return s, nil
 }
 
-// addr returns the listen address.
-func (s *streams) addr() string { return s.listener.Addr().String() }
-
-// relays returns the listener for relay connections.
-func (s *streams) relays() net.Listener { return s.relay }
-
 // start serves until shutdown.
 func (s *streams) start() {
 	accepting, stopAccept := context.WithCancel(context.Background())

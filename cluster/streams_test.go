@@ -191,7 +191,7 @@ func TestStrangersAreRefused(t *testing.T) {
 			}
 			o.Logger = slog.New(slog.NewTextHandler(log, nil))
 		})
-		go func() { _, _ = server.relays().Accept() }()
+		go func() { _, _ = server.relay.Accept() }()
 		to := testIdentity(t, 1).ID()
 		stranger := n.start(t, 3, nil)
 		if _, err := stranger.call(within(t, time.Minute), to, "echo", nil); err == nil {

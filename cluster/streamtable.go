@@ -117,15 +117,11 @@ func (g *inboundStream) grow(n int) bool {
 
 func (g *inboundStream) Read(b []byte) (int, error) { return g.data.Read(b) }
 
+// Close closes the stream and releases its memory.
 func (g *inboundStream) Close() error {
-	g.end()
-	return nil
-}
-
-// end closes the stream and releases its memory.
-func (g *inboundStream) end() {
 	g.Conn.Close()
 	g.release()
+	return nil
 }
 
 // release removes the stream from the table without closing it.
