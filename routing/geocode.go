@@ -2,6 +2,7 @@ package routing
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -72,10 +73,8 @@ func (c GeoCode) Parent() GeoCode {
 	if country, state, ok := strings.Cut(string(c), "-"); ok && country != "GEO" {
 		return memberOf(geoStates(), GeoCode(country), state)
 	}
-	for _, group := range geoGroups() {
-		if group.code == c {
-			return World
-		}
+	if slices.ContainsFunc(geoGroups(), func(group geoGroup) bool { return group.code == c }) {
+		return World
 	}
 	return memberOf(geoGroups(), "", string(c))
 }
@@ -100,14 +99,11 @@ func memberOf(groups []geoGroup, code GeoCode, member string) GeoCode {
 // GeoChildren lists the direct children of c in a stable order.
 func GeoChildren(c GeoCode) []GeoCode {
 	var out []GeoCode
-	if c == World {
-		for _, group := range geoGroups() {
-			out = append(out, group.code)
-		}
-		return out
-	}
 	for _, group := range geoGroups() {
-		if group.code == c {
+		switch c {
+		case World:
+			out = append(out, group.code)
+		case group.code:
 			for _, country := range strings.Fields(group.members) {
 				out = append(out, GeoCode(country))
 			}

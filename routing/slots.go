@@ -1,6 +1,7 @@
 package routing
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -88,13 +89,7 @@ func (t *slotTable) quotas() []int {
 		order[e] = e
 	}
 	slices.SortFunc(order, func(a, b int) int {
-		if d := t.weight[b]*Slots%t.total - t.weight[a]*Slots%t.total; d != 0 {
-			return d
-		}
-		if t.names[a] < t.names[b] {
-			return -1
-		}
-		return 1
+		return cmp.Or(t.weight[b]*Slots%t.total-t.weight[a]*Slots%t.total, cmp.Compare(t.names[a], t.names[b]))
 	})
 	for _, e := range order[:left] {
 		quota[e]++

@@ -1,6 +1,7 @@
 package routing
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 )
@@ -140,10 +141,7 @@ func (n *profileNode) prepareSpans(slotTables) {
 	}
 	for f := range n.spans {
 		slices.SortFunc(n.spans[f], func(a, b span) int {
-			if a.first.less(b.first) {
-				return -1
-			}
-			return 1
+			return cmp.Or(cmp.Compare(a.first.hi, b.first.hi), cmp.Compare(a.first.lo, b.first.lo))
 		})
 	}
 }

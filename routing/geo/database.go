@@ -241,11 +241,8 @@ func readNetworks(db *maxminddb.Reader, records *recordReader) (l *layer, networ
 // geoCode returns the most specific code for a country and a state. The state may be a code or a
 // name. The result is "" for an unknown country.
 func geoCode(country, state string) routing.GeoCode {
-	if len(country) != 2 {
-		return ""
-	}
 	code, err := routing.ParseGeoCode(country)
-	if err != nil {
+	if err != nil || len(country) != 2 {
 		return ""
 	}
 	if s, ok := State(code, state); ok {

@@ -1,6 +1,7 @@
 package geo
 
 import (
+	"cmp"
 	"encoding/binary"
 	"math/bits"
 	"net/netip"
@@ -39,13 +40,7 @@ func hostBits(n int) key {
 }
 
 func (k key) compare(l key) int {
-	switch {
-	case k == l:
-		return 0
-	case k.less(l):
-		return -1
-	}
-	return 1
+	return cmp.Or(cmp.Compare(k.hi, l.hi), cmp.Compare(k.lo, l.lo))
 }
 
 func (k key) less(l key) bool { return k.hi < l.hi || k.hi == l.hi && k.lo < l.lo }

@@ -30,11 +30,8 @@ func newMetrics(s *Source, r prometheus.Registerer) (*metrics, error) {
 	if r == nil {
 		return m, nil
 	}
-	var errs []error
-	for _, c := range []prometheus.Collector{m.loads, m.blocks, m.classes, m.grid, newAgeCollector(s)} {
-		errs = append(errs, r.Register(c))
-	}
-	return m, errors.Join(errs...)
+	return m, errors.Join(r.Register(m.loads), r.Register(m.blocks), r.Register(m.classes), r.Register(m.grid),
+		r.Register(newAgeCollector(s)))
 }
 
 func gauge(name, help string) prometheus.Gauge {

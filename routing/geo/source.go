@@ -1,6 +1,7 @@
 package geo
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -43,14 +44,10 @@ type Options struct {
 	Changed func()
 }
 
-func (o *Options) validate() error {
-	if len(o.Databases) > maxDatabases {
-		return fmt.Errorf("geo: there are %d databases, but the limit is %d", len(o.Databases), maxDatabases)
-	}
-	return checkPaths(o.Databases)
-}
-
 func checkPaths(paths []string) error {
+	if len(paths) > maxDatabases {
+		return fmt.Errorf("geo: there are %d databases, but the limit is %d", len(paths), maxDatabases)
+	}
 	var errs []error
 	for i, path := range paths {
 		switch {
@@ -96,13 +93,11 @@ type Source struct {
 // Open reads the embedded table and the databases. It fails if the options are invalid. An unusable
 // database is not an error. It is logged, reported by Databases, and retried when the file changes.
 func Open(o Options) (*Source, error) {
-	if err := o.validate(); err != nil {
+	if err := checkPaths(o.Databases); err != nil {
 		return nil, err
 	}
-	s := &Source{log: o.Logger, changed: o.Changed, names: []string{sourceEmbedded}, paths: o.Databases, stamp: filewatch.Stamp(o.Databases)}
-	if s.log == nil {
-		s.log = slog.New(slog.DiscardHandler)
-	}
+	s := &Source{changed: o.Changed, names: []string{sourceEmbedded}, paths: o.Databases, stamp: filewatch.Stamp(o.Databases)}
+	s.log = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	s.cache = cache{o.CacheDir, o.CacheReadOnly, s.log}
 	var slots []slot
 	for _, path := range o.Databases {
