@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -32,17 +33,14 @@ func (s *Store) Problems() (out []api.Problem) {
 func (s *Store) Register(r prometheus.Registerer) error {
 	for name, st := range s.streams {
 		labels := prometheus.Labels{"stream": string(name)}
-		for _, c := range []prometheus.Collector{
-			prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-				Name: "meridian_history_size_bytes", Help: "Disk space that the history uses.", ConstLabels: labels,
-			}, func() float64 { return float64(st.size.Load()) }),
-			prometheus.NewCounterFunc(prometheus.CounterOpts{
-				Name: "meridian_history_lost_records_total", Help: "History records of this node that it could not save.", ConstLabels: labels,
-			}, func() float64 { return float64(st.lost.Load()) }),
-		} {
-			if err := r.Register(c); err != nil {
-				return err
-			}
+		size := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+			Name: "meridian_history_size_bytes", Help: "Disk space that the history uses.", ConstLabels: labels,
+		}, func() float64 { return float64(st.size.Load()) })
+		lost := prometheus.NewCounterFunc(prometheus.CounterOpts{
+			Name: "meridian_history_lost_records_total", Help: "History records of this node that it could not save.", ConstLabels: labels,
+		}, func() float64 { return float64(st.lost.Load()) })
+		if err := cmp.Or(r.Register(size), r.Register(lost)); err != nil {
+			return err
 		}
 	}
 	return nil

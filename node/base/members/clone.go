@@ -31,11 +31,8 @@ const (
 // samePlace reports whether two registrations have the same name, location and addresses.
 func samePlace(a, b *intent.Node) bool {
 	unbound := a.Streams == "" || b.Streams == ""
-	return a.Name == b.Name && a.Location == b.Location && (unbound || a.Gossip == b.Gossip && sameStreams(a, b))
-}
-
-func sameStreams(a, b *intent.Node) bool {
-	return a.Streams == b.Streams && a.LoadBalancer == b.LoadBalancer
+	sameAddresses := a.Gossip == b.Gossip && a.Streams == b.Streams && a.LoadBalancer == b.LoadBalancer
+	return a.Name == b.Name && a.Location == b.Location && (unbound || sameAddresses)
 }
 
 // moved returns intent.Node.Moved for a registration of this run.
