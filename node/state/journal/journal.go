@@ -237,13 +237,12 @@ func (j *Journal) Incident(id healthprobe.TargetID) *api.Incident {
 
 // overrideEvents records new holds, new conflicts and changed settings.
 func (j *Journal) overrideEvents(prev, next *snapshot.Live) {
-	first := prev == nil
 	was := &intent.Outcome{}
-	if !first {
+	if prev != nil {
 		was = prev.Outcome
 	}
 	j.holdAndConflictEvents(was, next.Outcome)
-	j.settingEvents(was, next, first)
+	j.settingEvents(was, next, prev == nil)
 }
 
 // holdAndConflictEvents records the holds and conflicts that are new.
@@ -319,11 +318,8 @@ func valueText(t intent.Target, value string) string {
 // settingText describes the new value of a setting and its author.
 func settingText(t intent.Target, value string, by *intent.Held) string {
 	text := valueText(t, value)
-	switch {
-	case by != nil:
+	if by != nil || t.Property.InDocument() {
 		return text + ByWhom(by)
-	case t.Property.InDocument():
-		return text + ByWhom(nil)
 	}
 	return text
 }

@@ -25,6 +25,9 @@ type publisherMetrics struct {
 }
 
 func newPublisherMetrics(r prometheus.Registerer) (*publisherMetrics, error) {
+	gauge := func(name, help string) prometheus.Gauge {
+		return prometheus.NewGauge(prometheus.GaugeOpts{Name: name, Help: help})
+	}
 	m := &publisherMetrics{
 		publishes: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "meridian_publishes_total", Help: "Number of snapshots published after a change to the plan, health or addresses.",
@@ -33,33 +36,25 @@ func newPublisherMetrics(r prometheus.Registerer) (*publisherMetrics, error) {
 			Name: "meridian_publish_duration_seconds", Help: "Time taken to build and publish the DNS answers after a change.",
 			Buckets: prometheus.ExponentialBuckets(0.0001, 4, 9),
 		}),
-		serial: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "meridian_plan_serial", Help: "Serial number of the active plan, which is also the SOA serial of its zones.",
-		}),
-		rejected: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "meridian_plan_rejected", Help: "1 if a newer service document was rejected and the previous plan is still active.",
-		}),
-		durable: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "meridian_plan_durable", Help: "1 if the active plan has been saved to this node's disk.",
-		}),
 		stale: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "meridian_stale_plans_rejected_total", Help: "Number of plans that were not applied because a newer plan was already active.",
-		}),
-		alone: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "meridian_isolated", Help: "1 if this node has lost contact with a majority of the locations and marks its answers as stale.",
-		}),
-		frozen: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "meridian_verdicts_frozen", Help: "1 if automatic failover is paused.",
-		}),
-		stopped: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "meridian_steering_stopped_profiles", Help: "Number of profiles whose automatic steering an operator has stopped.",
 		}),
 		intents: prometheus.NewGaugeVec(prometheus.GaugeOpts{
 			Name: "meridian_intents", Help: "Number of overrides by state: effective, held (by a safety check) or disputed (in conflict).",
 		}, []string{"state"}),
-		drills: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "meridian_drills_running", Help: "Number of running drills.",
-		}),
+		serial: gauge("meridian_plan_serial",
+			"Serial number of the active plan, which is also the SOA serial of its zones."),
+		rejected: gauge("meridian_plan_rejected",
+			"1 if a newer service document was rejected and the previous plan is still active."),
+		durable: gauge("meridian_plan_durable",
+			"1 if the active plan has been saved to this node's disk."),
+		alone: gauge("meridian_isolated",
+			"1 if this node has lost contact with a majority of the locations and marks its answers as stale."),
+		frozen: gauge("meridian_verdicts_frozen",
+			"1 if automatic failover is paused."),
+		stopped: gauge("meridian_steering_stopped_profiles",
+			"Number of profiles whose automatic steering an operator has stopped."),
+		drills: gauge("meridian_drills_running", "Number of running drills."),
 	}
 	for _, c := range []prometheus.Collector{
 		m.publishes, m.duration, m.serial, m.rejected, m.durable, m.stale, m.alone, m.frozen, m.intents, m.drills,
@@ -78,11 +73,6 @@ func (m *publisherMetrics) published(l *snapshot.Live, took time.Duration) {
 	m.duration.Observe(took.Seconds())
 	m.serial.Set(float64(l.Serial))
 	m.annotated(l)
-	m.countOverrides(l)
-}
-
-// countOverrides updates the metrics about isolation, overrides and drills.
-func (m *publisherMetrics) countOverrides(l *snapshot.Live) {
 	m.alone.Set(snapshot.Number(l.Isolated))
 	m.frozen.Set(snapshot.Number(snapshot.Frozen(l.Outcome)))
 	stopped := 0.0

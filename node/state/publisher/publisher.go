@@ -57,7 +57,7 @@ type Publisher struct {
 	done    chan struct{}
 
 	current    atomic.Pointer[snapshot.Live]
-	isolated   atomic.Bool               // copy of alone, for other goroutines
+	isolated   atomic.Bool               // this node has lost contact with most locations
 	learned    atomic.Pointer[rtt.Table] // the newest learned table
 	checkTable chan struct{}             // requests a check whether the client table is out of date
 
@@ -84,7 +84,6 @@ type Publisher struct {
 	active    snapshot.ActiveLocations
 	apps      snapshot.Applications
 	recovered recoveries
-	alone     bool // this node has lost contact with most locations
 
 	dirty   bool             // there is something to publish
 	changes snapshot.Changes // since the last publish
@@ -260,7 +259,7 @@ func (p *Publisher) freeze(frozen bool, now time.Time) {
 // fails, it keeps the previous Live and returns false.
 func (p *Publisher) swap(base, next *snapshot.Live) bool {
 	next.Number, next.At = 1, time.Now()
-	next.Isolated, next.Rejected, next.Durable = p.alone, p.rejected, p.durable
+	next.Isolated, next.Rejected, next.Durable = p.Isolated(), p.rejected, p.durable
 	if prev := p.current.Load(); prev != nil {
 		next.Number = prev.Number + 1
 	}
@@ -457,14 +456,6 @@ func (p *Publisher) setVoters(voters []routing.LocationName, leaving map[string]
 	p.changes.Nodes = p.changes.Nodes || !maps.Equal(leaving, p.leaving)
 	p.voters, p.leaving, p.dirty = voters, leaving, true
 	p.decideHealth(time.Now())
-}
-
-// setAlone implements SetIsolated.
-func (p *Publisher) setAlone(alone bool) {
-	if p.alone != alone {
-		p.alone, p.dirty = alone, true
-		p.isolated.Store(alone)
-	}
 }
 
 // setAddresses implements UpdateAddresses.

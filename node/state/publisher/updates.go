@@ -142,7 +142,11 @@ func (p *Publisher) UpdateVoters(voters []routing.LocationName, leaving map[stri
 // SetIsolated sets whether this node has lost contact with most locations. The answers
 // of an isolated node are marked as stale.
 func (p *Publisher) SetIsolated(isolated bool) {
-	p.enqueue(func(p *Publisher) { p.setAlone(isolated) })
+	p.enqueue(func(p *Publisher) {
+		if p.isolated.Swap(isolated) != isolated {
+			p.dirty = true
+		}
+	})
 }
 
 // Isolated returns the value that was last applied by SetIsolated.

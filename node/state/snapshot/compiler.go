@@ -69,7 +69,7 @@ func (c *Compiler) UpToDate(g *Generation) bool {
 func (c *Compiler) Inputs(g *Generation) *Generation {
 	out := &Generation{Version: g.Version, registered: c.Gateways(), secrets: map[string][sha256.Size]byte{}}
 	for name := range g.secrets {
-		out.secrets[name] = c.sumOf(name)
+		out.secrets[name] = checksum(c.valueOf(name))
 	}
 	return out
 }
@@ -142,10 +142,8 @@ func (c *Compiler) learned(prev *Generation) *rtt.Table {
 // latencyWarnings returns the warnings of a geo.latency table, plus one for each
 // location in it that is not in the plan.
 func latencyWarnings(file string, t *geo.LatencyTable, places []configs.Place) yamldoc.Problems {
-	known := map[routing.LocationName]bool{}
 	var names []string
 	for _, p := range places {
-		known[p.Name] = true
 		names = append(names, string(p.Name))
 	}
 	var out yamldoc.Problems
@@ -153,7 +151,7 @@ func latencyWarnings(file string, t *geo.LatencyTable, places []configs.Place) y
 		out = append(out, yamldoc.Problem{File: file, Line: w.Line, Column: w.Column, Warning: true, Message: w.Message})
 	}
 	for _, m := range t.Mentions() {
-		if known[m.Location] || len(out) >= yamldoc.MaxWarnings {
+		if slices.Contains(names, string(m.Location)) || len(out) >= yamldoc.MaxWarnings {
 			continue
 		}
 		out = append(out, yamldoc.Problem{

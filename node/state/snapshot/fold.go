@@ -156,8 +156,10 @@ func (f *Folding) Location(id routing.LocationID) routing.LocationState {
 		}
 	}
 	f.warmUp(id, &l)
-	if o, ordered := f.overrides.locations[id]; ordered {
-		o.apply(&l.Switch, &l.Shed)
+	o := f.overrides.locations[id]
+	l.Shed = o.shed
+	if o.switched {
+		l.Switch = o.to
 	}
 	return l
 }
@@ -172,13 +174,6 @@ func (f *Folding) Health(id healthprobe.TargetID) routing.Health {
 		return r.Health
 	}
 	return routing.Failing
-}
-
-func (o *override) apply(sw *routing.Switch, shed *uint16) {
-	*shed = o.shed
-	if o.switched {
-		*sw = o.to
-	}
 }
 
 // Changes lists what has changed since the last publish, apart from the overrides.

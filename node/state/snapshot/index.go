@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -56,8 +57,11 @@ func newIndex(s *configs.Service) index {
 	x.subjects = subjectsOf(s, x.near)
 	x.addProfiles(s)
 	x.addHosts(s)
-	x.addOwnHealth(s)
-	x.singleActive = singleActiveProfiles(s)
+	for _, id := range s.Services {
+		if s.Plan.Profiles[id].SingleActive {
+			x.singleActive = append(x.singleActive, id)
+		}
+	}
 	x.BackendAt = make(map[string]int, len(s.Backends))
 	for i := range s.Backends {
 		x.BackendAt[s.Backends[i].Name] = i
@@ -77,13 +81,19 @@ func newIndex(s *configs.Service) index {
 }
 
 func (x *index) addProfiles(s *configs.Service) {
+	x.ownHealth, x.ownHealthAt = map[routing.EndpointID]routing.LocationID{}, map[routing.LocationID][]routing.EndpointID{}
 	id := routing.EndpointID(0)
 	for i := range s.Plan.Profiles {
 		p := &s.Plan.Profiles[i]
 		x.byCapacity = x.byCapacity || p.ByCapacity
 		for j := range p.Endpoints {
-			t := &p.Endpoints[j].Target
-			if t.Kind == routing.TargetLocation || p.Endpoints[j].Bound {
+			e, t := &p.Endpoints[j], &p.Endpoints[j].Target
+			if e.OwnHealth {
+				isOwn := func(l routing.Location) bool { return l.Name == e.Location }
+				at := routing.LocationID(slices.IndexFunc(s.Plan.Locations, isOwn))
+				x.ownHealth[id], x.ownHealthAt[at] = at, append(x.ownHealthAt[at], id)
+			}
+			if t.Kind == routing.TargetLocation || e.Bound {
 				ttl := time.Duration(p.TTL) * time.Second
 				x.LargestTTL = max(x.LargestTTL, ttl)
 				x.DrainTTL = max(x.DrainTTL, drainTTL(ttl, string(p.Name) == s.Name))
@@ -93,7 +103,7 @@ func (x *index) addProfiles(s *configs.Service) {
 			case p.Flatten:
 				x.Flattened[id] = name
 				x.ByName[name] = append(x.ByName[name], id)
-			case p.Endpoints[j].Serve != routing.ServeProbed:
+			case e.Serve != routing.ServeProbed:
 				x.Unprobed[name] = id
 			}
 			id++

@@ -49,16 +49,14 @@ func (l *Live) Conditions(now time.Time) rtt.Conditions {
 	for id := range out.Locations {
 		out.Locations[id].Name = plan.Locations[id].Name
 	}
-	endpoint := routing.EndpointID(0)
-	for i := range plan.Profiles {
-		p := &plan.Profiles[i]
-		for j := range p.Endpoints {
-			if p.Method == routing.Performance {
-				id, _ := l.Structure.LocationID(cmp.Or(p.Endpoints[j].Location, p.Endpoints[j].Target.Location)) // package routing has validated it
-				at := &out.Locations[id]
-				at.Candidate, at.Available = true, at.Available || l.fullyAvailable(endpoint, id)
-			}
-			endpoint++
+	for profile := range routing.ProfileID(len(plan.Profiles)) {
+		if plan.Profiles[profile].Method != routing.Performance {
+			continue
+		}
+		for endpoint, e := range l.Endpoints(profile) {
+			id, _ := l.Structure.LocationID(cmp.Or(e.Location, e.Target.Location)) // package routing has validated it
+			at := &out.Locations[id]
+			at.Candidate, at.Available = true, at.Available || l.fullyAvailable(endpoint, id)
 		}
 	}
 	return out

@@ -50,13 +50,10 @@ func (g *Generation) findNeverChosen() []NeverChosen {
 		g, map[bool][]routing.ClassID{}, map[string]map[routing.LocationID]bool{}, map[routing.ProfileName]reach{},
 	}
 	var out []NeverChosen
-	first := 0 // the EndpointID of the profile's first endpoint
-	for i := range g.Service.Plan.Profiles {
-		p := &g.Service.Plan.Profiles[i]
-		if p.Method == routing.Performance && g.Service.Switches.Profiles[i] == routing.On {
-			out = f.examine(out, routing.ProfileID(i), f.candidates(p, first))
+	for id := range routing.ProfileID(len(g.Service.Plan.Profiles)) {
+		if g.Service.Plan.Profiles[id].Method == routing.Performance && g.Service.Switches.Profiles[id] == routing.On {
+			out = f.examine(out, id, f.candidates(id))
 		}
-		first += len(p.Endpoints)
 	}
 	for i := range out {
 		out[i].Message = g.explainNeverChosen(&out[i])
@@ -65,13 +62,12 @@ func (g *Generation) findNeverChosen() []NeverChosen {
 }
 
 // candidates returns the first enabled endpoint in each location, by LocationID.
-func (f *choiceFinder) candidates(p *routing.Profile, first int) []candidate {
+func (f *choiceFinder) candidates(profile routing.ProfileID) []candidate {
 	var out []candidate
-	for i := range p.Endpoints {
-		e := &p.Endpoints[i]
+	for endpoint, e := range f.Endpoints(profile) {
 		id, known := f.Structure.LocationID(cmp.Or(e.Location, e.Target.Location))
-		if known && f.Service.Switches.Endpoints[first+i] == routing.On && f.enabled(&e.Target) {
-			out = append(out, candidate{i, id})
+		if known && f.Service.Switches.Endpoints[endpoint] == routing.On && f.enabled(&e.Target) {
+			out = append(out, candidate{int(endpoint - f.Index.first[profile]), id})
 		}
 	}
 	slices.SortStableFunc(out, func(a, b candidate) int { return cmp.Compare(a.location, b.location) })
@@ -199,9 +195,6 @@ func (g *Generation) explainNeverChosen(n *NeverChosen) string {
 	if n.others > 0 {
 		profiles += " and " + api.Counted(n.others, "other profile")
 	}
-	name := func(id routing.LocationID) string {
-		return cmp.Or(plan.Locations[id].Display, string(plan.Locations[id].Name))
-	}
 	clients, remedy := "client", "send networks to it with geo.overrides or geo.latency"
 	switch {
 	case n.private:
@@ -211,7 +204,7 @@ func (g *Generation) explainNeverChosen(n *NeverChosen) string {
 	}
 	return fmt.Sprintf("location %s is never chosen by %s, because every %s with a known position ranks another location first, such as %s. "+
 		"It only gets failover traffic and a share of the clients whose position is unknown. Unless it is meant as a standby, %s",
-		name(n.id), profiles, clients, name(n.instead), remedy)
+		g.DisplayName(n.Location), profiles, clients, g.DisplayName(plan.Locations[n.instead].Name), remedy)
 }
 
 // neverChosenWarnings returns a warning about the document for each location that

@@ -46,12 +46,13 @@ func (l *Live) Obstacles(location routing.LocationName, decisions []healthprobe.
 	after := &Live{Folding: &f, Outcome: l.Outcome, Snapshot: f.SnapshotFrom(l, changes)}
 	out := map[Obstacle]Stuck{}
 	for _, id := range l.Service.Services {
-		if l.Service.Derived[l.Service.Plan.Profiles[id].Name] || !l.spans(id, location) {
+		name := l.Service.Plan.Profiles[id].Name
+		if l.Service.Derived[name] || !l.spans(id, location) {
 			continue
 		}
 		if activated := l.ForcedLocation(id); activated != "" {
 			if activated == location {
-				out[Activated] = Stuck{Profiles: append(out[Activated].Profiles, string(l.Service.Plan.Profiles[id].Name))}
+				out[Activated] = Stuck{Profiles: append(out[Activated].Profiles, string(name))}
 			}
 			continue
 		}
@@ -62,11 +63,11 @@ func (l *Live) Obstacles(location routing.LocationName, decisions []healthprobe.
 				obstacle, target = NoAlternative, ""
 			}
 			lacksVotes := slices.Contains([]Obstacle{TooFewVotes, NoReference, NotChecked}, obstacle)
-			if lacksVotes && l.FollowsPrimary(l.Service.Plan.Profiles[id].Name) {
+			if lacksVotes && l.FollowsPrimary(name) {
 				continue // a promotion moves its clients, whatever the health status is
 			}
 			out[obstacle] = Stuck{
-				Profiles: append(out[obstacle].Profiles, string(l.Service.Plan.Profiles[id].Name)),
+				Profiles: append(out[obstacle].Profiles, string(name)),
 				Target:   target, Reason: f.Statuses[target].NotChecked,
 			}
 		}

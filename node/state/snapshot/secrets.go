@@ -41,11 +41,7 @@ type secretLookup struct {
 // value implements configs.Options.Secret.
 func (h *secretLookup) value(name string) (string, bool) {
 	value, ok := h.values(name)
-	if ok {
-		h.sums[name] = sha256.Sum256([]byte(value))
-	} else {
-		h.sums[name] = [sha256.Size]byte{}
-	}
+	h.sums[name] = checksum(value, ok)
 	why, barred := h.barred[name]
 	switch {
 	case ok && !barred:
@@ -129,13 +125,12 @@ func (c *Compiler) valueOf(name string) (value string, ok bool) {
 	return "", false
 }
 
-// sumOf returns the checksum of a secret's current value, or zero if the secret is
-// missing.
-func (c *Compiler) sumOf(name string) [sha256.Size]byte {
-	if value, ok := c.valueOf(name); ok {
-		return sha256.Sum256([]byte(value))
+// checksum returns the checksum of a secret's value, or zero if the secret is missing.
+func checksum(value string, ok bool) [sha256.Size]byte {
+	if !ok {
+		return [sha256.Size]byte{}
 	}
-	return [sha256.Size]byte{}
+	return sha256.Sum256([]byte(value))
 }
 
 // CheckSecret returns an error if setting a secret to value would make a valid document
@@ -195,7 +190,7 @@ func (c *Compiler) SecretsUpToDate(g *Generation) bool {
 		return true
 	}
 	for name, sum := range g.secrets {
-		if c.sumOf(name) != sum {
+		if checksum(c.valueOf(name)) != sum {
 			return false
 		}
 	}

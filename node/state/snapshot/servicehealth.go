@@ -4,7 +4,6 @@ import (
 	"maps"
 	"slices"
 
-	"meridian/configs"
 	"meridian/healthprobe"
 	"meridian/routing"
 )
@@ -79,19 +78,4 @@ func (f *Folding) decidingTargets(id routing.EndpointID, gateway healthprobe.Tar
 		}
 	}
 	return check, pools
-}
-
-// addOwnHealth indexes the endpoints that have their own checks of a location.
-func (x *index) addOwnHealth(s *configs.Service) {
-	x.ownHealth, x.ownHealthAt = map[routing.EndpointID]routing.LocationID{}, map[routing.LocationID][]routing.EndpointID{}
-	id := routing.EndpointID(0)
-	for i := range s.Plan.Profiles {
-		for j := range s.Plan.Profiles[i].Endpoints {
-			if e := &s.Plan.Profiles[i].Endpoints[j]; e.OwnHealth {
-				at := routing.LocationID(slices.IndexFunc(s.Plan.Locations, func(l routing.Location) bool { return l.Name == e.Location }))
-				x.ownHealth[id], x.ownHealthAt[at] = at, append(x.ownHealthAt[at], id)
-			}
-			id++
-		}
-	}
 }

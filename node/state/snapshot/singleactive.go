@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"meridian/configs"
 	"meridian/healthprobe"
 	"meridian/node/state/election"
 	"meridian/routing"
@@ -34,15 +33,6 @@ func (all ActiveLocations) WithoutMajority() (names []string) {
 		}
 	}
 	return names
-}
-
-func singleActiveProfiles(s *configs.Service) (out []routing.ProfileID) {
-	for _, id := range s.Services {
-		if s.Plan.Profiles[id].SingleActive {
-			out = append(out, id)
-		}
-	}
-	return out
 }
 
 // SingleActiveProfiles lists the profiles with singleActive. The result must not be modified.

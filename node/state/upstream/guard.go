@@ -97,26 +97,19 @@ func Literal(host string) []netip.Addr {
 	if a, err := netip.ParseAddr(host); err == nil {
 		return []netip.Addr{a.Unmap()}
 	}
-	if isLocalhost(host) {
+	host = strings.ToLower(strings.TrimSuffix(host, "."))
+	if host == "localhost" || strings.HasSuffix(host, ".localhost") {
 		return []netip.Addr{netip.AddrFrom4([4]byte{127, 0, 0, 1}), netip.IPv6Loopback()}
 	}
 	return nil
-}
-
-// isLocalhost reports whether a host name refers to this machine.
-func isLocalhost(host string) bool {
-	host = strings.ToLower(strings.TrimSuffix(host, "."))
-	return host == "localhost" || strings.HasSuffix(host, ".localhost")
 }
 
 // Allows returns an error if the gateway must not connect to an address. If the node
 // file allows the address on one port only, Dial checks the port.
 func (g *Guard) Allows(a netip.Addr) error {
 	a = a.Unmap().WithZone("")
-	for _, t := range g.trusted {
-		if t.Addr() == a {
-			return nil
-		}
+	if slices.ContainsFunc(g.trusted, func(t netip.AddrPort) bool { return t.Addr() == a }) {
+		return nil
 	}
 	return g.check(a)
 }
