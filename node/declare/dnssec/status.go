@@ -63,9 +63,7 @@ func (k *Keys) describe(l *snapshot.Live, r record, state dnssec.DSState, served
 			out.DS = append(out.DS, fmt.Sprintf("%s %d IN DS %s", r.Origin, int(c.KeyTTL.Seconds()), ds))
 		}
 	}
-	if !until.IsZero() {
-		out.Until = new(until.UTC())
-	}
+	out.Until = api.Instant(until)
 	return out
 }
 

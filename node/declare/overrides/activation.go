@@ -101,9 +101,9 @@ func (o *Overrides) contactFindings(l *snapshot.Live, c intent.Command) []api.Fi
 
 // silentLocations lists the locations that have a node that is out of contact.
 func (o *Overrides) silentLocations() (silent []string) {
-	reports := o.members.Reports()
-	for _, n := range o.members.Registered() {
-		if n.State != intent.Left && n.ID != o.table.Any.ID() && !reports[n.ID].InContact(time.Now()) {
+	reports := o.opts.Members.Reports()
+	for _, n := range o.opts.Members.Registered() {
+		if n.State != intent.Left && n.ID != o.opts.Table.Any.ID() && !reports[n.ID].InContact(time.Now()) {
 			silent = append(silent, string(n.Place))
 		}
 	}

@@ -95,7 +95,7 @@ func TestActivate(t *testing.T) {
 		if said := fmt.Sprint(c.Notes, err); !strings.Contains(said, step.says) || step.says == "" && err != nil {
 			t.Errorf("step %d: got %s, want %q", i, said, step.says)
 		}
-		l := o.publisher.Load()
+		l := o.opts.Publisher.Load()
 		if got := l.ForcedLocation(l.SingleActiveProfiles()[0]); got != step.forced {
 			t.Fatalf("step %d: got %q forced, want %q", i, got, step.forced)
 		}
@@ -142,7 +142,7 @@ func TestActivateWarnsAboutOtherSilentLocations(t *testing.T) {
 		silence  time.Duration
 		findings int
 	}{{"westeurope", time.Minute, 1}, {"westeurope", 0, 0}, {"westus2", time.Minute, 0}, {"", time.Minute, 0}} {
-		o.members = withPeer{o.members, time.Now().Add(-tt.silence)}
+		o.opts.Members = withPeer{o.opts.Members, time.Now().Add(-tt.silence)}
 		c, err := o.Switch(t.Context(), activate("db", tt.location), dry)
 		if err != nil || len(c.Findings) != tt.findings || tt.findings > 0 && c.Findings[0].Rule != api.FindingOutOfContact {
 			t.Errorf("%+v: got %+v, %v", tt, c.Findings, err)
@@ -156,8 +156,8 @@ func TestEndingAnActivationWarnsOfTheRuleThatReturns(t *testing.T) {
 	if _, err := o.Switch(t.Context(), activate("db", "westeurope"), terms()); err != nil {
 		t.Fatal(err)
 	}
-	o.members = withPeer{o.members, time.Now().Add(-time.Minute)}
-	p := o.publisher.(*publisher.Publisher)
+	o.opts.Members = withPeer{o.opts.Members, time.Now().Add(-time.Minute)}
+	p := o.opts.Publisher.(*publisher.Publisher)
 	for byMajority, want := range map[bool]string{true: "lack a majority", false: "while westeurope serves it too"} {
 		p.UpdateActive(snapshot.ActiveLocations{"db": {Location: "westeurope", ByMajority: byMajority}})
 		p.Flush()
@@ -172,7 +172,7 @@ func TestEndingAnActivationWarnsOfTheRuleThatReturns(t *testing.T) {
 func TestPreviewsKeepActiveLocation(t *testing.T) {
 	o, dry := openSingleActive(t), terms()
 	dry.DryRun = true
-	p := o.publisher.(*publisher.Publisher)
+	p := o.opts.Publisher.(*publisher.Publisher)
 	changes := func(s []api.Switch) bool {
 		t.Helper()
 		p.Flush()
@@ -191,7 +191,7 @@ func TestPreviewsKeepActiveLocation(t *testing.T) {
 		t.Fatal(err)
 	}
 	p.UpdateActive(snapshot.ActiveLocations{"db": {Location: "westeurope"}})
-	l := o.publisher.Load()
+	l := o.opts.Publisher.Load()
 	if _, notes, err := o.Simulate(t.Context(), l, l.Generation, nil); !strings.Contains(fmt.Sprint(notes), "activated") {
 		t.Errorf("got %q, %v, want a note that no other location takes over", notes, err)
 	}

@@ -49,13 +49,13 @@ apis: [{name: default, path: /, backend: nearest}]
 	} {
 		result := func(bypass ...string) string {
 			o := openWith(t, nodetest.New(t), document, nil)
-			o.publisher.(*publisher.Publisher).UpdateApplications(snapshot.Applications{
+			o.opts.Publisher.(*publisher.Publisher).UpdateApplications(snapshot.Applications{
 				In: map[snapshot.Deployment]snapshot.Application{
 					{Profile: "contoso", Location: "westus2"}: tt.us, {Profile: "contoso", Location: "westeurope"}: tt.eu,
 				},
 				DownBackends: map[string]bool{"eu": tt.eu == down},
 			})
-			o.publisher.Flush()
+			o.opts.Publisher.Flush()
 			if name == "backend was just enabled" {
 				for _, text := range []string{"Disabled", "Enabled"} {
 					if _, err := o.Switch(t.Context(), set("backend/eu", intent.BackendStatus, text), terms()); err != nil {

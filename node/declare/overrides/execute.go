@@ -45,7 +45,7 @@ func (o *Overrides) Switch(ctx context.Context, s []api.Switch, t api.ChangeOpti
 // cancelRemovals returns the commands that cancel the pending removal of any location
 // that commands enable or reset.
 func (o *Overrides) cancelRemovals(commands []intent.Command) []intent.Command {
-	l := o.publisher.Load()
+	l := o.opts.Publisher.Load()
 	var out []intent.Command
 	for _, c := range commands {
 		if l == nil || c.Property != intent.DisableGateway || c.Text == snapshot.True {
@@ -80,7 +80,7 @@ func (o *Overrides) Execute(ctx context.Context, commands []intent.Command, t ap
 // If one does not respond, a disable is written again: it then wins over any
 // enable that this node has not seen.
 func (o *Overrides) reconsider(ctx context.Context, commands []intent.Command, t api.ChangeOptions, received time.Time) (*replica.Change, api.Change, error) {
-	missing := o.table.Any.Refresh(ctx)
+	missing := o.opts.Table.Any.Refresh(ctx)
 	commands = slices.Clone(commands)
 	for i := range commands {
 		commands[i].Repeat = len(missing) > 0
@@ -112,7 +112,7 @@ func checkNotOvertaken(commands []intent.Command, values []intent.Held, waited t
 func (o *Overrides) accept(ctx context.Context, commands []intent.Command, t api.ChangeOptions, waitingSince time.Time) (c *replica.Change, out api.Change, err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	l, err := o.publisher.Serving()
+	l, err := o.opts.Publisher.Serving()
 	if err != nil {
 		return nil, out, err
 	}
@@ -140,7 +140,7 @@ func (o *Overrides) accept(ctx context.Context, commands []intent.Command, t api
 			return nil, out, err
 		}
 	}
-	id := intent.ID{Time: o.table.Tick(now), Node: intent.NodeID(o.table.Any.ID())}
+	id := intent.ID{Time: o.opts.Table.Tick(now), Node: intent.NodeID(o.opts.Table.Any.ID())}
 	warnings, err := o.runSafetyChecks(ctx, l, commands, drafts, before, id)
 	if err != nil {
 		return nil, out, err
@@ -182,13 +182,13 @@ func (o *Overrides) commit(ctx context.Context, values []intent.Value, commands 
 		}
 		drafts = append(drafts, draft)
 	}
-	return o.table.Any.Commit(ctx, replica.Batch{Drafts: drafts, Bypass: bypass, Change: &change})
+	return o.opts.Table.Any.Commit(ctx, replica.Batch{Drafts: drafts, Bypass: bypass, Change: &change})
 }
 
 // inputFor returns the input for intent.Fold, which consists of the current overrides
 // and the plan's settings for the objects that commands refer to.
 func (o *Overrides) inputFor(g *snapshot.Generation, commands []intent.Command) intent.Input {
-	in := g.FoldInput(o.table.Held())
+	in := g.FoldInput(o.opts.Table.Held())
 	for _, c := range commands {
 		g.AddTarget(in, intent.Target{Object: c.Object, Property: c.Property})
 	}

@@ -34,11 +34,7 @@ type Options struct {
 // admin.Switches and admin.ChangeSource.
 type Overrides struct {
 	Describer
-	opts      Options
-	table     *overridetable.Table
-	members   members.View
-	delivery  *replica.Set
-	publisher snapshot.Republisher
+	opts Options
 
 	mu sync.Mutex // serializes changes
 }
@@ -50,16 +46,13 @@ func New(o Options) *Overrides {
 		_, err := o.Publisher.Serving()
 		return err
 	}})
-	return &Overrides{
-		Describer: NewDescriber(o.Members.NameOf),
-		opts:      o, table: o.Table, members: o.Members, delivery: o.Delivery, publisher: o.Publisher,
-	}
+	return &Overrides{Describer: NewDescriber(o.Members.NameOf), opts: o}
 }
 
 // Change returns the delivery status of a change, after waiting for the nodes that t
 // asks for.
 func (o *Overrides) Change(ctx context.Context, id string, t api.ChangeOptions) (api.Change, error) {
-	c := o.delivery.Accepted(id)
+	c := o.opts.Delivery.Accepted(id)
 	if c == nil {
 		return api.Change{}, api.Errorf(api.NotFound, "change %q was not found on node %s. Only the node that accepted a change tracks it, and only until it restarts", id, o.opts.Node)
 	}
@@ -70,7 +63,7 @@ func (o *Overrides) Change(ctx context.Context, id string, t api.ChangeOptions) 
 // Changes lists the most recent changes that this node accepted.
 func (o *Overrides) Changes(_ context.Context, limit int) ([]api.Change, error) {
 	var out []api.Change
-	for _, c := range o.delivery.Newest(limit) {
+	for _, c := range o.opts.Delivery.Newest(limit) {
 		out = append(out, c.View(api.WaitReachable))
 	}
 	return out, nil

@@ -63,11 +63,11 @@ func TestOverrideIsAppliedAndSurvivesRestart(t *testing.T) {
 	o := open(t, f, nil)
 	dry := terms()
 	dry.DryRun = true
-	if c, err := o.Switch(t.Context(), disableLocation("westeurope"), dry); err != nil || c.Answers == nil || o.publisher.Load().Assess("westeurope").OutOfService() {
+	if c, err := o.Switch(t.Context(), disableLocation("westeurope"), dry); err != nil || c.Answers == nil || o.opts.Publisher.Load().Assess("westeurope").OutOfService() {
 		t.Errorf("dry run: got %+v, %v, want a preview and no change", c, err)
 	}
 	c, err := o.Switch(t.Context(), disableLocation("westeurope"), terms())
-	if err != nil || !c.Reached || c.Durable != 1 || !o.publisher.Load().Assess("westeurope").OutOfService() {
+	if err != nil || !c.Reached || c.Durable != 1 || !o.opts.Publisher.Load().Assess("westeurope").OutOfService() {
 		t.Fatalf("got %+v, %v, want the location disabled and saved", c, err)
 	}
 	if tracked, err := o.Change(t.Context(), c.ID, terms()); err != nil || tracked.Object != "location/westeurope" {
@@ -79,7 +79,7 @@ func TestOverrideIsAppliedAndSurvivesRestart(t *testing.T) {
 
 	f.Stop(t)
 	o = open(t, nodetest.Open(t, dir), nil)
-	s := o.Settings(o.publisher.Load(), intent.LocationObject("westeurope"), intent.DisableGateway)[0]
+	s := o.Settings(o.opts.Publisher.Load(), intent.LocationObject("westeurope"), intent.DisableGateway)[0]
 	if s.Effective != snapshot.True || s.Plan != snapshot.False || s.Intent == nil || s.Intent.By != "alice" || s.Intent.Node != nodetest.Name {
 		t.Errorf("after a restart: got %+v, want alice's override", s)
 	}
@@ -103,7 +103,7 @@ func TestCloseConnections(t *testing.T) {
 		{disableBackend("a"), false, false},
 	} {
 		c, err := o.Switch(t.Context(), step.change, terms())
-		by := o.publisher.Load().Outcome.At(intent.Target{Object: "backend/a", Property: intent.BackendStatus}).By
+		by := o.opts.Publisher.Load().Outcome.At(intent.Target{Object: "backend/a", Property: intent.BackendStatus}).By
 		if closes := by != nil && string(by.Detail) == intent.CloseConnectionsDetail; err != nil || c.Noop != step.noop || closes != step.closes {
 			t.Errorf("step %d: got no-op %t, closing %t and error %v, want %t and %t", i, c.Noop, closes, err, step.noop, step.closes)
 		}
@@ -125,11 +125,11 @@ func TestSafetyChecks(t *testing.T) {
 			if _, err := o.Switch(t.Context(), tt.change, terms()); err == nil || !strings.Contains(err.Error(), "--bypass "+tt.rule) {
 				t.Errorf("got %v, want an error that names the check", err)
 			}
-			if got := o.table.Held(); len(got) != 0 {
+			if got := o.opts.Table.Held(); len(got) != 0 {
 				t.Errorf("a rejected change wrote %+v", got)
 			}
-			if _, err := o.Switch(t.Context(), tt.change, terms(tt.rule)); err != nil || len(o.table.Held()) < len(tt.change) {
-				t.Errorf("with a bypass: got %v and %+v, want the whole change written", err, o.table.Held())
+			if _, err := o.Switch(t.Context(), tt.change, terms(tt.rule)); err != nil || len(o.opts.Table.Held()) < len(tt.change) {
+				t.Errorf("with a bypass: got %v and %+v, want the whole change written", err, o.opts.Table.Held())
 			}
 		})
 	}

@@ -16,7 +16,7 @@ import (
 
 // canonical returns an object with the name of its profile as the plan spells it.
 func (o *Overrides) canonical(object intent.Object) intent.Object {
-	l := o.publisher.Load()
+	l := o.opts.Publisher.Load()
 	if l == nil {
 		return object
 	}

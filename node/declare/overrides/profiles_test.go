@@ -62,7 +62,7 @@ func TestProfileInLocation(t *testing.T) {
 		if said := fmt.Sprint(c.Notes, err); !strings.Contains(said, step.says) || step.says == "" && err != nil {
 			t.Errorf("step %d: got %s, want %q", i, said, step.says)
 		}
-		l := o.publisher.Load()
+		l := o.opts.Publisher.Load()
 		if got, rebuilt := disabledEndpoints(l.Snapshot), disabledEndpoints(l.Folding.Snapshot()); got != step.disabled || rebuilt != got {
 			t.Fatalf("step %d: got %q disabled, and %q from scratch, want %q", i, got, rebuilt, step.disabled)
 		}

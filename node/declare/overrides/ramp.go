@@ -16,7 +16,7 @@ import (
 // its present share, or with 5 % of its clients (intent.RampStart) if it is out of service or fully drained.
 func (o *Overrides) withRamp(c intent.Command, over time.Duration) (intent.Command, error) {
 	c.Detail = intent.Ramp{Over: over}.Detail()
-	l, err := o.publisher.Serving()
+	l, err := o.opts.Publisher.Serving()
 	if err != nil || over == 0 {
 		return c, err
 	}

@@ -30,7 +30,7 @@ type RampGuard struct {
 // Check examines the running ramps. Only the owner changes them. It is not safe for concurrent use.
 // A ramp also stops if its location is disabled or drilled for only a share of its clients.
 func (g *RampGuard) Check(ctx context.Context, d *steering.Decisions, owner bool) (err error) {
-	l, before := g.Overrides.publisher.Load(), g.earlier
+	l, before := g.Overrides.opts.Publisher.Load(), g.earlier
 	if l == nil {
 		return nil
 	}
@@ -107,14 +107,14 @@ func (o *Overrides) endRamp(ctx context.Context, ramp *intent.Held, reason strin
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	// Other layers are left out, so that a timed override stays in force.
-	values := slices.DeleteFunc(o.table.Held(), func(h intent.Held) bool { return h.Key != ramp.Key })
+	values := slices.DeleteFunc(o.opts.Table.Held(), func(h intent.Held) bool { return h.Key != ramp.Key })
 	in := intent.Input{Values: values}
 	if by := intent.Fold(in).At(ramp.Target()).By; by == nil || by.ID != ramp.ID {
 		return nil
 	}
 	drafts, _ := intent.Drafts(c, in)
 	now := time.Now()
-	id := intent.ID{Time: o.table.Tick(now), Node: intent.NodeID(o.table.Any.ID())}
+	id := intent.ID{Time: o.opts.Table.Tick(now), Node: intent.NodeID(o.opts.Table.Any.ID())}
 	// A full disk must not let the share of a failing location grow.
 	_, err := o.commit(ctx, intent.Stamp(drafts, id), nil, []string{catalogue.CheckStored}, api.Change{
 		ID: id.String(), At: now.UTC(), Kind: "intent", Object: string(c.Object), Property: string(c.Property), Value: c.Text,

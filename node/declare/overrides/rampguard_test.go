@@ -44,7 +44,7 @@ func TestRampGuard(t *testing.T) {
 			}
 			step([]api.Switch{{Object: "location/westeurope", Property: "shed", Text: "4000", Gradual: true, Over: time.Hour}}, tc.before)
 			step(tc.change, tc.after)
-			l := o.publisher.Load()
+			l := o.opts.Publisher.Load()
 			e := l.Outcome.At(intent.Target{Object: "location/westeurope", Property: intent.Shed})
 			if r, _ := e.By.Ramp(); r.Ended != tc.stops || l.Ramping() == tc.stops || e.Text != "4000" || !l.Canary("westeurope") {
 				t.Errorf("got %+v at %s, want a canary at 4000, stopped: %t", r, e.Text, tc.stops)
@@ -62,7 +62,7 @@ func TestEnableArrivesBeforeItsShare(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		arrived := slices.DeleteFunc(o.table.Held(), func(h intent.Held) bool { return h.Property == lost })
+		arrived := slices.DeleteFunc(o.opts.Table.Held(), func(h intent.Held) bool { return h.Property == lost })
 		return intent.Fold(intent.Input{Values: intent.WithLinkedShares(arrived)}).At(intent.Target{Object: object, Property: intent.Shed}).Text
 	}
 	enable := []api.Switch{{Object: object, Property: "shed", Gradual: true, Over: time.Hour}, {Object: object, Property: "disableGateway", Text: "false"}}
@@ -89,13 +89,13 @@ func TestTimedShareStopsRamp(t *testing.T) {
 		}
 	}
 	after := func(age time.Duration) intent.Effective {
-		values := o.table.Held()
+		values := o.opts.Table.Held()
 		for i := range values {
 			values[i].Age += age
 		}
 		return intent.Fold(intent.Input{Values: values}).At(target)
 	}
-	if e := after(15 * time.Minute); e.Text != "4050" || e.Layers[intent.Standing].Text != "3200" || !o.publisher.Load().Ramping() {
+	if e := after(15 * time.Minute); e.Text != "4050" || e.Layers[intent.Standing].Text != "3200" || !o.opts.Publisher.Load().Ramping() {
 		t.Errorf("got %s on top of %s, want 4050 on top of a running ramp at 3200", e.Text, e.Layers[intent.Standing].Text)
 	}
 	guard := RampGuard{Overrides: o}

@@ -81,7 +81,7 @@ func checkBackend(l, next *snapshot.Live, c intent.Command) error {
 	for i := range l.Service.Pools {
 		p := &l.Service.Pools[i]
 		has := slices.ContainsFunc(p.Members, func(m backend.Member) bool { return strings.EqualFold(m.Backend, c.Object.Name()) })
-		if has && enabledIn(l, p) > 0 && enabledIn(next, p) == 0 {
+		if has && hasEnabledMember(l, p) && !hasEnabledMember(next, p) {
 			return api.Errorf(api.Conflict,
 				"pool %s would have no enabled member (it has %d). Enable another member first, or use --bypass %s with a reason",
 				p.Name, len(p.Members), catalogue.CheckEmptyPool)
@@ -90,14 +90,9 @@ func checkBackend(l, next *snapshot.Live, c intent.Command) error {
 	return nil
 }
 
-// enabledIn counts the members of a pool that operators have not disabled.
-func enabledIn(l *snapshot.Live, p *backend.Pool) (n int) {
-	for _, m := range p.Members {
-		if isEnabled(l, m) {
-			n++
-		}
-	}
-	return n
+// hasEnabledMember reports whether a pool has a member that operators have not disabled.
+func hasEnabledMember(l *snapshot.Live, p *backend.Pool) bool {
+	return slices.ContainsFunc(p.Members, func(m backend.Member) bool { return isEnabled(l, m) })
 }
 
 func isEnabled(l *snapshot.Live, m backend.Member) bool {

@@ -47,7 +47,7 @@ func (d Describer) Describe(h *intent.Held, l *snapshot.Live) *api.Intent {
 		return nil
 	}
 	out := &api.Intent{
-		ID: h.ID.String(), Layer: layerName(h.Layer), Value: h.Text, By: h.By, Reason: h.Reason,
+		ID: h.ID.String(), Layer: strings.ToLower(h.Layer.String()), Value: h.Text, By: h.By, Reason: h.Reason,
 		Node: d.nameOf(cluster.NodeID(h.ID.Node)), At: h.ID.Time.Wall().UTC(), Until: Until(h, l), Bypass: h.Bypass,
 	}
 	for _, hold := range l.Outcome.Holds {
@@ -73,12 +73,9 @@ func Until(h *intent.Held, l *snapshot.Live) *time.Time {
 	return api.Instant(l.Folded.Add(h.Left()))
 }
 
-// layerName returns the name of a layer in the admin API.
-func layerName(l intent.Layer) string { return strings.ToLower(l.String()) }
-
 // ReadFreeze reports whether automatic failover is paused.
 func (o *Overrides) ReadFreeze(context.Context) (api.Freeze, error) {
-	l := o.publisher.Load()
+	l := o.opts.Publisher.Load()
 	if l == nil {
 		return api.Freeze{}, nil
 	}

@@ -28,7 +28,7 @@ func (o *Overrides) Simulate(ctx context.Context, l *snapshot.Live, g *snapshot.
 			notes = append(notes, stranded...)
 		}
 	}
-	id := intent.ID{Time: o.table.Tick(time.Now()), Node: intent.NodeID(o.table.Any.ID())}
+	id := intent.ID{Time: o.opts.Table.Tick(time.Now()), Node: intent.NodeID(o.opts.Table.Any.ID())}
 	var refused *api.Error
 	warnings, err := o.runSafetyChecks(ctx, l, commands, drafts, in, id)
 	for _, w := range warnings {

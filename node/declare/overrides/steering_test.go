@@ -24,7 +24,7 @@ func openSteered(t *testing.T, f *nodetest.Fixture) *Overrides {
 		"name: contoso,", "name: contoso, steering: apply,", "name: shop,", "name: shop, steering: apply,",
 		"name: pay\n", "name: pay\n    steering: apply\n",
 	).Replace(nodetest.Services), nil)
-	p := o.publisher.(*publisher.Publisher)
+	p := o.opts.Publisher.(*publisher.Publisher)
 	p.UpdateShares(steering.Shares{
 		{Profile: "contoso", Location: "westeurope"}: {Slots: 100, Sticky: true},
 		{Profile: "pay", Location: "westeurope"}:     {Slots: routing.Slots, FailOpen: true},
@@ -90,7 +90,7 @@ func TestStopSteering(t *testing.T) {
 		if !strings.Contains(said, step.says) || step.says == "" && (err != nil || len(c.Notes) > 0) {
 			t.Errorf("step %d: got %s, want %q", i, said, step.says)
 		}
-		l := o.publisher.Load()
+		l := o.opts.Publisher.Load()
 		simulated := &snapshot.Live{Folding: l.Folding, Snapshot: l.SnapshotWith(l.Generation, l.FoldInput(l.Overrides))}
 		if got := moved(l); got != step.moved || moved(simulated) != got {
 			t.Fatalf("step %d: got %q moved, and %q in a simulation, want %q", i, got, moved(simulated), step.moved)
@@ -108,7 +108,7 @@ func TestSteeringStopExpiresAndSurvivesRestart(t *testing.T) {
 		f.Stop(t)
 		o := openSteered(t, nodetest.Open(t, dir))
 		for _, want := range []string{"", "contoso shop-all"} {
-			if got := moved(o.publisher.Load()); got != want {
+			if got := moved(o.opts.Publisher.Load()); got != want {
 				t.Errorf("got %q moved, want %q", got, want)
 			}
 			time.Sleep(2 * time.Minute)

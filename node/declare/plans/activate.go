@@ -127,8 +127,8 @@ func (ac *Activator) addToTimeline(before, g *snapshot.Generation, effect string
 		e.Profiles = difference.Affected()
 		ac.remember(before, g, e)
 		var changes []string
-		if changes, e.Profiles = changedObjects(difference); len(changes) > 0 {
-			e.Text += " (" + strings.Join(changes, ", ") + ")"
+		if changes, e.Profiles = difference.Changes(); len(changes) > 0 {
+			e.Text += " (" + strings.Join(firstOf(changes, maxDescribed), ", ") + ")"
 		}
 		if effect != "" {
 			e.Text += ": " + effect

@@ -22,12 +22,12 @@ type Archive struct {
 // PlanDocument returns the document and files of a plan. An empty version selects the
 // active plan.
 func (ar *Archive) PlanDocument(ctx context.Context, version string) (api.Bundle, error) {
-	l := ar.o.Publisher.Load()
+	l, err := ar.o.Publisher.Serving()
 	if l != nil && (version == "" || planhead.IsNamed(l.Version, version)) {
 		return showBundle(l.Bundle, l.Version), nil
 	}
 	if version == "" {
-		return api.Bundle{}, api.Errorf(api.Unavailable, "this node has no active plan yet")
+		return api.Bundle{}, err
 	}
 	kept, err := ar.syncer.DocumentNamed(ctx, version)
 	if err != nil {

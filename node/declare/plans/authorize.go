@@ -98,10 +98,10 @@ func (ow *Ownership) compileProposal(before *snapshot.Live, p proposal, v intent
 	}
 	proposed := ow.index(g)
 	grants, err := scope.ParseGrants(p.grants)
-	if err != nil {
-		return nil, notPermitted(p.by, p.profiles, err)
+	if err == nil {
+		err = scope.Check(p.profiles, grants, active, proposed)
 	}
-	if err := scope.Check(p.profiles, grants, active, proposed); err != nil {
+	if err != nil {
 		return nil, notPermitted(p.by, p.profiles, err)
 	}
 	return g, nil
@@ -120,12 +120,12 @@ func (ow *Ownership) compare(before, after *snapshot.Generation) scope.Differenc
 	return scope.Compare(ow.index(before), ow.index(after))
 }
 
-func changedObjects(d scope.Difference) (descriptions, profiles []string) {
-	descriptions, profiles = d.Changes()
-	if more := len(descriptions) - maxDescribed; more > 0 {
-		descriptions = append(descriptions[:maxDescribed], fmt.Sprintf("and %d more", more))
+// firstOf returns the first n items of a list, followed by the number of any others.
+func firstOf(list []string, n int) []string {
+	if len(list) <= n {
+		return list
 	}
-	return descriptions, profiles
+	return append(list[:n:n], fmt.Sprintf("and %d more", len(list)-n))
 }
 
 // BackendProfiles lists the profiles that use a backend. It returns nil if any profile may.

@@ -137,14 +137,13 @@ func (bs *Bootstrap) compileDocument(good *snapshot.Generation) (*snapshot.Gener
 	if err != nil {
 		return nil, err
 	}
-	v := bs.role.NextVersion()
-	switch {
-	case bs.o.Clustered:
+	v, same := bs.role.NextVersion(), good != nil && b.Hash == good.Version.Hash
+	if bs.o.Clustered {
 		v = intent.PlanVersion{} // provisional, because another node may have committed a plan
-	case good != nil && b.Hash == good.Version.Hash:
+	} else if same {
 		v = good.Version
 	}
-	if good != nil && b.Hash == good.Version.Hash {
+	if same {
 		return good.WithVersion(v, bs.o.File), nil
 	}
 	return bs.o.Compiler.Compile(b, bs.o.File, v, good)

@@ -53,8 +53,8 @@ func (h *HeldPlan) isHeldBy(rules ...string) bool {
 
 // problemsOf splits a compiler error into individual problems.
 func problemsOf(err error) []api.PlanProblem {
-	var problems yamldoc.Problems
-	if !errors.As(err, &problems) {
+	problems, ok := errors.AsType[yamldoc.Problems](err)
+	if !ok {
 		return []api.PlanProblem{{Message: err.Error()}}
 	}
 	var out []api.PlanProblem

@@ -22,13 +22,11 @@ func checkMigration(before, g *snapshot.Generation) []safety.Violation {
 	if len(keys) == 0 {
 		return nil
 	}
-	if more := len(keys) - maxListedKeys; more > 0 {
-		keys = append(keys[:maxListedKeys], fmt.Sprintf("and %d more", more))
-	}
 	return []safety.Violation{{Rule: catalogue.CheckMigration, Text: fmt.Sprintf(
 		"the upgrade has added keys to the plan that keep what backends and clients see, and this change would remove them. "+
 			"Add these keys, with these values or with others of your choice: %s. "+
-			"To see the plan with all of them, export it to a new directory with: meridian plan show --out DIR", strings.Join(keys, ", "))}}
+			"To see the plan with all of them, export it to a new directory with: meridian plan show --out DIR",
+		strings.Join(firstOf(keys, maxListedKeys), ", "))}}
 }
 
 // continueMigration makes checkMigration protect g if it protects before, which may be nil.

@@ -95,13 +95,7 @@ func (st *Status) compareSuperseded(v intent.PlanVersion) (out supersededCompari
 	return out
 }
 
-func listOpenings(opened []string) string {
-	const most = 10
-	if more := len(opened) - most; more > 0 {
-		opened = append(opened[:most:most], fmt.Sprintf("and %d more", more))
-	}
-	return strings.Join(opened, "; ")
-}
+func listOpenings(opened []string) string { return strings.Join(firstOf(opened, 10), "; ") }
 
 var errReopens = errors.New("it supersedes the active plan and lets more clients in")
 

@@ -75,12 +75,12 @@ func (rc *Recompiler) recompile(ctx context.Context) (took time.Duration) {
 	g, err := rc.o.Compiler.Compile(before.Bundle, before.Source, before.Version, before.Generation)
 	took = time.Since(start)
 	if err != nil { // the plan compiled before and registry changes only cause warnings, so a secret is the cause
-		if last := rc.recompileErr.Swap(&recompileFailure{with, snapshot.RedactedError(err)}); last == nil ||
-			last.reason != snapshot.RedactedError(err) {
-			rc.o.Logger.Error("plan not recompiled", "serial", before.Serial, "reason", snapshot.RedactedError(err))
+		reason := snapshot.RedactedError(err)
+		if last := rc.recompileErr.Swap(&recompileFailure{with, reason}); last == nil || last.reason != reason {
+			rc.o.Logger.Error("plan not recompiled", "serial", before.Serial, "reason", reason)
 			rc.o.Event(catalogue.PlanNotRenewed, "plan",
 				"plan %d could not be recompiled with the current secrets, so the previous values remain in use: %s",
-				before.Serial, snapshot.RedactedError(err))
+				before.Serial, reason)
 		}
 		return took
 	}

@@ -28,7 +28,7 @@ type Status struct {
 	checks   *checker
 	loader   *Loader
 
-	confirmations sync.Map // results of restoreConfirmation, by the hash of the superseded plan
+	confirmations sync.Map // results of compareSuperseded, by the hash of the superseded plan
 }
 
 // Plan returns the active plan, its primary, and the plan that each node serves.

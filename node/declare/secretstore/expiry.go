@@ -14,12 +14,7 @@ import (
 // administer the node over TCP, and explains how to regain access.
 func (st *Store) TokenProblems(now time.Time, add problems.Add) {
 	c := &st.opts.Admin
-	var admins []secret.Token
-	for _, t := range st.liveTokens() {
-		if t.Role == secret.Admin {
-			admins = append(admins, t)
-		}
-	}
+	admins := slices.DeleteFunc(st.liveTokens(), func(t secret.Token) bool { return t.Role != secret.Admin })
 	for _, role := range c.ClientRoles {
 		if secret.Role(role) == secret.Admin { // client certificates give access too
 			return

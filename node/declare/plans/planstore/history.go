@@ -214,10 +214,7 @@ func (hs *History) Archive(g *snapshot.Generation) error {
 			hs.SaveSuperseded(other)
 		}
 	}
-	data, err := Encode(g.Version, g.Source, g.Bundle)
-	if err == nil {
-		err = hs.o.State.Disk().Save(historyBlob(g.Version), data)
-	}
+	err := hs.writePlan(historyBlob(g.Version), &Plan{g.Version, g.Source, g.Bundle})
 	if err == nil {
 		hs.archived = g.Version
 	}
@@ -226,11 +223,16 @@ func (hs *History) Archive(g *snapshot.Generation) error {
 
 // SaveSuperseded saves the document of a superseded plan.
 func (hs *History) SaveSuperseded(p *Plan) {
+	blob := supersededBlob(p.Version)
+	hs.o.State.LogSaveError(blob, hs.writePlan(blob, p))
+}
+
+func (hs *History) writePlan(blob string, p *Plan) error {
 	data, err := Encode(p.Version, p.Source, p.Bundle)
-	if err == nil {
-		err = hs.o.State.Disk().Save(supersededBlob(p.Version), data)
+	if err != nil {
+		return err
 	}
-	hs.o.State.LogSaveError(supersededBlob(p.Version), err)
+	return hs.o.State.Disk().Save(blob, data)
 }
 
 // Read reads the document of a plan in the history from disk.

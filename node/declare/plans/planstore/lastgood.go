@@ -116,11 +116,7 @@ func (lg *LastGood) Save(g *snapshot.Generation) error {
 	if err := lg.history.Archive(g); err != nil {
 		return err
 	}
-	data, err := Encode(g.Version, g.Source, g.Bundle)
-	if err != nil {
-		return err
-	}
-	if err := lg.o.State.Disk().Save(statefile.Plan, data); err != nil {
+	if err := lg.history.writePlan(statefile.Plan, &Plan{g.Version, g.Source, g.Bundle}); err != nil {
 		return err
 	}
 	if lg.fellBack {
