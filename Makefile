@@ -30,9 +30,9 @@ PROVIDER_PLATFORMS ?= $(foreach system,$(PROVIDER_SYSTEMS),$(addprefix $(system)
 
 # All targets use the same compiler settings, so that they share the build cache, even
 # between clones. No target keeps DWARF data, so none is generated. GOGC lets the compiler
-# trade memory for time, and does not reach the tests or change the cache keys.
+# trade memory for time, and nice keeps it from starving running tests. Neither changes the cache keys.
 export CGO_ENABLED = 0
-export GOFLAGS += -trimpath -gcflags=all=-dwarf=false '-toolexec=env GOGC=400'
+export GOFLAGS += -trimpath -gcflags=all=-dwarf=false '-toolexec=nice env GOGC=400'
 
 # .ci/conda installs the test programs that Debian does not have.
 export PATH := $(PATH):$(CURDIR)/bin/conda/bin
@@ -148,7 +148,7 @@ fmt: $(TOOLS)/golangci-lint ## format the code with gofumpt
 
 # Many tests wait for nodes to notice something, so unit and race run four at a time,
 # and start with the packages that wait longest.
-unit_flags = -vet=off $(shuffle) -p=4 -parallel=4
+unit_flags = -vet=off $(shuffle) -p=4 -parallel=4 -exec='$(CURDIR)/.ci/priority'
 longest_first = meridian/node/nodetest/simulation meridian/cmd/meridian/demo
 
 # race starts the integration tests later, so that they compete less with the simulations.

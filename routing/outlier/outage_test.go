@@ -61,7 +61,7 @@ func TestWritesFollowAnOutageButNotRandomErrors(t *testing.T) {
 	}
 }
 
-func TestRequestsOutlastAPause(t *testing.T) {
+func TestSessionsOutlastAPause(t *testing.T) {
 	for _, stalled := range []bool{true, false} {
 		var m Meter
 		var requests [minStreak]Request
@@ -71,10 +71,8 @@ func TestRequestsOutlastAPause(t *testing.T) {
 			requests[i].Fail(stalled, now)
 		}
 		o := &m.Outage
-		for session, pause := range map[bool]time.Duration{false: pauseTime, true: sessionPauseTime} {
-			if o.Failing(session, now.Add(pause-time.Millisecond)) == stalled || !o.Failing(session, now.Add(pause)) {
-				t.Errorf("stalled %t, session %t: errors must count immediately, and stalls after %v", stalled, session, pause)
-			}
+		if !o.Failing(false, now) || o.Failing(true, now) == stalled || !o.Failing(true, now.Add(pauseTime)) {
+			t.Errorf("stalled %t: sessions must move immediately after errors, and only later after stalls", stalled)
 		}
 	}
 }
