@@ -214,7 +214,7 @@ func (t *transport) admit(g *inboundStream) {
 	if err != nil {
 		t.refused("stream", g.RemoteAddr().String(), err)
 	}
-	g.Close()
+	_ = g.Close()
 }
 
 // deliver passes a stream that has been read and checked to memberlist.
@@ -223,7 +223,7 @@ func (t *transport) deliver(g *inboundStream, data []byte) {
 	select {
 	case t.streamCh <- g:
 	case <-t.done:
-		g.Close()
+		_ = g.Close()
 	}
 }
 
