@@ -1,7 +1,9 @@
 package gateway
 
 import (
+	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/netip"
 	"strings"
@@ -84,5 +86,29 @@ func TestSteering(t *testing.T) {
 				t.Errorf("got the errors %v, want %v", got, tt.errors)
 			}
 		})
+	}
+}
+
+func TestAbandonedUploadIsNoEvidence(t *testing.T) {
+	for body, want := range map[string]float64{"half": 0, "complete": 1} {
+		gate := &fixedGate{}
+		app := backend(t, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+			_, _ = io.Copy(io.Discard, r.Body)
+			<-r.Context().Done()
+		}))
+		p := newRelayPair(t, app, app, func(off, _ *Options) { off.GateOf = func(string) Gate { return gate } })
+		p.route.set(Route{})
+		conn, err := net.Dial("tcp", p.off.Addrs()[0].String())
+		if err != nil {
+			t.Fatal(err)
+		}
+		fmt.Fprintf(conn, "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 8\r\n\r\n%s", body)
+		eventually(t, "the request has begun", func() bool { return p.off.Counts().InFlight == 1 })
+		time.Sleep(1500 * time.Millisecond)
+		_ = conn.Close()
+		eventually(t, "the request has ended", func() bool { return p.off.Counts().InFlight == 0 })
+		if got := gate.meters.Take(time.Now(), 0).Served; got.Requests != want {
+			t.Errorf("%s body: got %+v, want %v counted requests", body, got.Totals, want)
+		}
 	}
 }

@@ -6,8 +6,10 @@ import (
 )
 
 const (
-	// clientMemory is how long a result says something about a client.
+	// clientMemory is how long a bad result says something about a client, and a success about the peer.
 	clientMemory = 15 * time.Second
+	// workingMemory is how long a client counts as working while the peer does.
+	workingMemory = time.Minute
 	// maxClients is the number of working clients that are remembered, and also that of failing ones.
 	maxClients = 8
 )
@@ -76,9 +78,12 @@ func (h *clientHistory) failed(client uint64, kind int, now time.Time) {
 // explains returns the score of a failing client if at least as many clients work as keep failing, and otherwise 0.
 // The more clients have had bad results, the higher the score must be, because it may be due to chance.
 func (h *clientHistory) explains(client uint64, kind int, now time.Time) (score int) {
+	if now.Sub(h.working[0].at) >= clientMemory || h.newcomers[kind] > maxUnexplained {
+		return 0
+	}
 	var working, affected, persistent int
 	for _, s := range h.working {
-		if now.Sub(s.at) < clientMemory && h.find(s.key, kind) == nil {
+		if now.Sub(s.at) < workingMemory && h.find(s.key, kind) == nil {
 			working++
 		}
 	}
@@ -93,7 +98,7 @@ func (h *clientHistory) explains(client uint64, kind int, now time.Time) (score 
 			affected++
 		}
 	}
-	if working <= persistent || score+1 < affected || h.newcomers[kind] > maxUnexplained {
+	if working <= persistent || score+1 < affected {
 		return 0
 	}
 	return score

@@ -74,12 +74,12 @@ func (m *Meter) SlowAfter() time.Duration {
 	return cmp.Or(time.Duration(m.slowAfter.Load()), defaultSlowAfter)
 }
 
-// StallAfter returns how long a request waits for a second attempt. That is shorter once the peer is failing.
+// StallAfter returns how long a request waits before it has stalled. That is sooner once the peer is failing.
 func (m *Meter) StallAfter(now time.Time) time.Duration {
 	if m.Outage.Failing(false, now) {
 		return max(longWait, 2*m.SlowAfter())
 	}
-	return max(pauseTime, stallAfter(m.SlowAfter()))
+	return stallAfter(m.SlowAfter())
 }
 
 // meterGroup counts the requests of one group of clients.
@@ -287,7 +287,7 @@ func (r *Request) judge(m marks, now time.Time) bool {
 		r.confined = OneURL
 	}
 	if r.suspected = r.suspected || suspected; !r.suspected && !counted && added&hard != 0 {
-		r.meter.Outage.failed(added&isFailed == 0, r.age(now), now)
+		r.meter.Outage.failed(added&isFailed == 0, now)
 	}
 	return r.confined == NotConfined
 }

@@ -15,9 +15,8 @@ const (
 	streakMemory = time.Minute
 	// A streak ends after streakTimeout without a failure.
 	streakTimeout = 30 * time.Second
-	// If requests only stall, the peer may be pausing, as for a garbage collection. It is not failing until the
-	// first has waited for pauseTime, or sessionPauseTime as far as sessions are concerned.
-	pauseTime, sessionPauseTime = 3500 * time.Millisecond, 7 * time.Second
+	// If requests only stall, the peer may be pausing. Those of sessions wait until the streak is pauseTime old.
+	pauseTime = 5 * time.Second
 	// Requests are diverted once minRescues second attempts have succeeded. Unless the Detector has begun a
 	// move, the latest must be younger than rescueMemory.
 	minRescues   = 2
@@ -35,19 +34,18 @@ type Outage struct {
 	streak atomic.Int32
 
 	mu                        sync.Mutex
-	began, failedAt           time.Time     // the first and the latest failure of the streak
-	waited                    time.Duration // by the first request, when the streak began
-	errors, rescues, refusals int           // in the streak
+	began, failedAt           time.Time // the first and the latest failure of the streak
+	errors, rescues, refusals int       // in the streak
 	rescuedAt, testedAt       time.Time
 	ended                     [maxStreak - minStreak]time.Time // when a streak longer than the index last ended
 }
 
-func (o *Outage) failed(stalled bool, waited time.Duration, now time.Time) {
+func (o *Outage) failed(stalled bool, now time.Time) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.streak.Load() == 0 || now.Sub(o.failedAt) > streakTimeout {
 		o.streak.Store(0)
-		o.began, o.waited, o.errors, o.rescues, o.refusals = now, waited, 0, 0, 0
+		o.began, o.errors, o.rescues, o.refusals = now, 0, 0, 0
 	}
 	if o.failedAt = now; !stalled {
 		o.errors++
@@ -83,11 +81,7 @@ func (o *Outage) Failing(session bool, now time.Time) bool {
 		}
 	}
 	lasts := o.streak.Load() >= needed && now.Sub(o.failedAt) <= streakTimeout
-	pause := pauseTime
-	if session {
-		pause = sessionPauseTime
-	}
-	return lasts && (o.errors >= minStreak || o.waited+now.Sub(o.began) >= pause)
+	return lasts && (!session || o.errors >= minStreak || now.Sub(o.began) >= pauseTime)
 }
 
 // Doubted reports whether the latest request has failed or stalled.
