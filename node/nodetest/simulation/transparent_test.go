@@ -27,9 +27,11 @@ import (
 
 const (
 	transparentDuration = 2 * time.Minute // of the traffic
-	transparentClients  = 20              // in each region, without the abusive one
+	transparentClients  = 20              // in each region, without the abusive ones
 	replicationLag      = 3 * time.Second
 	longPollTime        = 25 * time.Second
+
+	brokenProduct, badToken = "/products/1042", "Bearer malformed" // both fail in region 0
 
 	// A request tells the application its index in transparentRun.requests, and how long it takes.
 	indexHeader, delayHeader = "X-Request", "X-Delay"
@@ -68,8 +70,18 @@ type trafficKind struct {
 	visit   func(*visitor)
 }
 
-// trafficKinds returns the kinds of traffic. The first is always present.
-func trafficKinds() []trafficKind {
+// trafficKinds returns the kinds of traffic for a seed. The first is always present. A world has at most two
+// sources of errors besides the payments, because more of them are evidence that the region is failing.
+func trafficKinds(seed uint64) []trafficKind {
+	broken := trafficKind{"broken URL", []float64{0.3, 3}, true, (*visitor).export}
+	failing := trafficKind{"failing client", []float64{2, 10}, true, (*visitor).sendGarbage}
+	switch seed % 3 {
+	case 1:
+		broken = trafficKind{"broken product", []float64{0.3, 2}, true, (*visitor).viewBrokenProduct}
+	case 2:
+		broken = trafficKind{"scanner", []float64{0.3, 3}, true, (*visitor).scan}
+		failing = trafficKind{"three failing clients", []float64{6, 12}, true, (*visitor).sendBadTokens}
+	}
 	return []trafficKind{
 		{"pages", []float64{1, 3, 8}, false, (*visitor).browse},
 		{"sessions", []float64{0.1, 0.4}, false, (*visitor).shop},
@@ -77,8 +89,8 @@ func trafficKinds() []trafficKind {
 		{"read-back", []float64{0.2, 1}, false, (*visitor).order},
 		{"slow pages", []float64{0.1, 0.5}, false, (*visitor).report},
 		{"long polls", []float64{0.1, 0.5}, false, (*visitor).poll},
-		{"broken URL", []float64{0.3, 3}, true, (*visitor).export},
-		{"failing client", []float64{2, 10}, true, (*visitor).sendGarbage},
+		broken,
+		failing,
 		{"slow client", []float64{1, 5}, true, (*visitor).scrape},
 		{"lost payments", []float64{0.05, 0.2}, false, (*visitor).pay},
 	}
@@ -139,7 +151,7 @@ func newTransparentRun(seed uint64) *transparentRun {
 		warnings: map[string]time.Duration{}, links: map[string]bool{}, orders: map[string]storedOrder{},
 	}
 	r.world.Seed, r.world.Method = seed, oneOf(draw, world.Performance, world.Geographic)
-	for i, kind := range trafficKinds() {
+	for i, kind := range trafficKinds(seed) {
 		p := trafficPeriod{trafficKind: kind, rate: oneOf(draw, kind.rates...), to: transparentDuration}
 		if i > 0 {
 			p.from = between(draw, 0, transparentDuration*2/3).Round(time.Second)
@@ -212,7 +224,7 @@ func (r *transparentRun) sendVisitors(p trafficPeriod, region int, draw *rand.Ra
 			return
 		}
 		time.Sleep(at - time.Since(r.start))
-		v := &visitor{run: r, region: region, client: 1 + draw.IntN(transparentClients)}
+		v := &visitor{run: r, region: region, client: 1 + draw.IntN(transparentClients), elapsed: at - p.from}
 		v.draw = rand.New(rand.NewPCG(draw.Uint64(), 0))
 		visits.Go(func() { p.visit(v) })
 	}
@@ -276,8 +288,12 @@ func (r *transparentRun) execute(region int, header http.Header, request *http.R
 		r.orders[path] = storedOrder{region, time.Now()}
 	case isStored && order.region != region && time.Since(order.at) < replicationLag:
 		return http.StatusNotFound
-	case path == "/export" && region == 0, request.URL.Query().Get("page") == "-1":
+	case (path == "/export" || path == brokenProduct) && region == 0, request.URL.Query().Get("page") == "-1":
 		return http.StatusInternalServerError
+	case request.Header.Get("Authorization") == badToken && region == 0:
+		return http.StatusInternalServerError
+	case strings.HasSuffix(path, ".php"):
+		return http.StatusNotFound
 	case path == "/payments":
 		return 0
 	}
@@ -289,7 +305,8 @@ type visitor struct {
 	run            *transparentRun
 	region, client int // client 0 is the abusive one
 	draw           *rand.Rand
-	cookie         string
+	cookie, token  string
+	elapsed        time.Duration // since this kind of traffic began
 }
 
 func (v *visitor) quick() time.Duration {
@@ -342,6 +359,24 @@ func (v *visitor) sendGarbage() {
 	v.send(v.page()+"?page=-1", v.quick(), http.StatusInternalServerError)
 }
 
+func (v *visitor) scan() {
+	v.client = 0
+	v.send("GET /"+oneOf(v.draw, "admin", "login", "setup", "shell")+".php", v.quick(), http.StatusNotFound)
+}
+
+func (v *visitor) viewBrokenProduct() {
+	v.send("GET "+brokenProduct, v.quick(), http.StatusInternalServerError)
+}
+
+// sendBadTokens has three clients that begin ten seconds apart. If they began together, or before any other
+// client has been served, their first requests could not be told from an outage.
+func (v *visitor) sendBadTokens() {
+	n := 1 + v.draw.IntN(3)
+	if v.client, v.token = transparentClients+n, badToken; v.elapsed >= time.Duration(n)*10*time.Second {
+		v.send(v.page(), v.quick(), http.StatusInternalServerError)
+	}
+}
+
 func (v *visitor) scrape() {
 	v.client = 0
 	v.send(v.page()+"?page=9999", v.slow(), http.StatusOK)
@@ -371,6 +406,9 @@ func (v *visitor) send(target string, delay time.Duration, want int) {
 		target, worldName, indexHeader, index, delayHeader, delay)
 	if v.cookie != "" {
 		head += "Cookie: " + v.cookie + "\r\n"
+	}
+	if v.token != "" {
+		head += "Authorization: " + v.token + "\r\n"
 	}
 	rest := "\r\n"
 	if !strings.HasPrefix(target, http.MethodGet) {
