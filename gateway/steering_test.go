@@ -12,6 +12,9 @@ import (
 
 	"meridian/gateway/disposition"
 	"meridian/gateway/record"
+	"meridian/internal/testing/clocktest"
+	"meridian/internal/testing/simnet"
+	"meridian/routing"
 	"meridian/routing/outlier"
 )
 
@@ -89,26 +92,40 @@ func TestSteering(t *testing.T) {
 	}
 }
 
-func TestAbandonedUploadIsNoEvidence(t *testing.T) {
-	for body, want := range map[string]float64{"half": 0, "complete": 1} {
-		gate := &fixedGate{}
-		app := backend(t, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-			_, _ = io.Copy(io.Discard, r.Body)
-			<-r.Context().Done()
-		}))
-		p := newRelayPair(t, app, app, func(off, _ *Options) { off.GateOf = func(string) Gate { return gate } })
-		p.route.set(Route{})
-		conn, err := net.Dial("tcp", p.off.Addrs()[0].String())
-		if err != nil {
-			t.Fatal(err)
-		}
-		fmt.Fprintf(conn, "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 8\r\n\r\n%s", body)
-		eventually(t, "the request has begun", func() bool { return p.off.Counts().InFlight == 1 })
-		time.Sleep(1500 * time.Millisecond)
-		_ = conn.Close()
-		eventually(t, "the request has ended", func() bool { return p.off.Counts().InFlight == 0 })
-		if got := gate.meters.Take(time.Now(), 0).Served; got.Requests != want {
-			t.Errorf("%s body: got %+v, want %v counted requests", body, got.Totals, want)
-		}
+// TestAbandonedUpload checks that a client that leaves counts against a plan only if it has waited for the backend.
+func TestAbandonedUpload(t *testing.T) {
+	for body, want := range map[string]uint64{"half": 0, "complete": 1} {
+		clocktest.Bubble(t, func(t *testing.T) {
+			network := simnet.New(1)
+			g := start(t, Options{
+				Router:    routeFunc(here),
+				ProfileOf: func(string) (routing.ProfileName, bool) { return "shop", false },
+				Bind: func(string, func() (net.Listener, error)) (net.Listener, error) {
+					return network.Host("10.0.0.1").Listen("10.0.0.1:80")
+				},
+				Local: localFunc(func(r *http.Request) (*http.Response, error) {
+					if _, err := io.Copy(io.Discard, r.Body); err != nil {
+						return nil, err
+					}
+					<-r.Context().Done()
+					return nil, r.Context().Err()
+				}),
+			})
+			conn, err := network.Host("10.0.0.2").Dial(t.Context(), "10.0.0.1:80")
+			if err != nil {
+				t.Fatal(err)
+			}
+			fmt.Fprintf(conn, "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 8\r\n\r\n%s", body)
+			time.Sleep(2 * time.Second)
+			_ = conn.Close()
+			time.Sleep(time.Second)
+			var bad uint64
+			for _, results := range g.Stats().Results("shop") {
+				bad += results.TrialCounts().Bad()
+			}
+			if bad != want {
+				t.Errorf("%s body: got %d bad requests, want %d", body, bad, want)
+			}
+		})
 	}
 }
