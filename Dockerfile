@@ -3,7 +3,7 @@
 # this file, so repeat changes in packaging/package and internal/tools/ociimage.
 #
 #   docker build --build-arg VERSION=$(packaging/version) -t meridian .
-FROM golang:1.26.8 AS build
+FROM golang:1.27.5 AS build
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download

@@ -107,7 +107,7 @@ func writeHelp(w io.Writer, cmd *cobra.Command) {
 	}
 	section("Examples", cmd.Example)
 	section("Available Commands", commandList(cmd))
-	section("Flags", ownFlags(cmd).FlagUsagesWrapped(cmp.Or(output.TerminalWidth(w), output.DefaultWidth)))
+	section("Flags", flagList(ownFlags(cmd), cmp.Or(output.TerminalWidth(w), output.DefaultWidth)))
 	fmt.Fprintln(w)
 	if cmd.HasAvailableSubCommands() {
 		fmt.Fprintf(w, "Use \"%s [command] --help\" for more information about a command.\n", cmd.CommandPath())
@@ -115,6 +115,19 @@ func writeHelp(w io.Writer, cmd *cobra.Command) {
 	if cmd.HasParent() {
 		fmt.Fprintf(w, "Use \"%s --help\" to list the global flags, such as --server and --output.\n", cmd.Root().Name())
 	}
+}
+
+// flagList describes flags in lines of the given width.
+func flagList(flags *pflag.FlagSet, width int) string {
+	list := pflag.NewFlagSet("", pflag.ContinueOnError)
+	flags.VisitAll(func(f *pflag.Flag) {
+		copied := *f
+		if f.Value.Type() == "bool" {
+			copied.Value = struct{ pflag.Value }{f.Value} // so that pflag does not print [=true|false]
+		}
+		list.AddFlag(&copied)
+	})
+	return list.FlagUsagesWrapped(width)
 }
 
 // commandList lists the subcommands of cmd with their summaries.

@@ -50,7 +50,7 @@ func commandReference(root *cobra.Command) string {
 	}
 	shared := sharedFlags(root)
 	page.WriteString("\n## Shared flags\n\nMany commands take these flags, and list them by name.\n\n```text\n")
-	page.WriteString(shared.FlagUsagesWrapped(output.DefaultWidth) + "```\n")
+	page.WriteString(flagList(shared, output.DefaultWidth) + "```\n")
 	writeCommandSections(&page, root, shared)
 	return page.String()
 }

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chromedp/cdproto/cdp"
 	"github.com/chromedp/cdproto/log"
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
@@ -26,7 +27,7 @@ import (
 )
 
 // axe is the accessibility checker, an npm package.
-const axe = "axe-core@4.14.1"
+const axe = "axe-core@4.14.2"
 
 // User input that would have an effect if it were treated as markup.
 const (
@@ -53,23 +54,24 @@ func startBrowser(t *testing.T, extra ...chromedp.ExecAllocatorOption) *browserT
 	t.Helper()
 	hosttest.Need(t, "chromium")
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath("chromium"), chromedp.NoSandbox,
-		chromedp.WindowSize(1280, 900), chromedp.WSURLReadTimeout(harness.StartTime))
+		chromedp.WindowSize(1280, 900), chromedp.StartTimeout(harness.StartTime))
 	allocated, stop := chromedp.NewExecAllocator(t.Context(), append(options, extra...)...)
 	t.Cleanup(stop)
 	ctx, end := chromedp.NewContext(allocated, chromedp.WithErrorf(func(string, ...any) {})) // messages of newer browsers are no errors
 	t.Cleanup(end)
 	s := &browserTab{Context: ctx}
-	chromedp.ListenTarget(ctx, func(event any) {
+	// Listen starts the browser, which lives as long as the context of this call.
+	err := chromedp.Listen(ctx, func(event any) {
 		switch e := event.(type) {
 		case *runtime.EventExceptionThrown:
-			s.addConsoleError(e.ExceptionDetails.Error())
+			s.addConsoleError((&chromedp.ExceptionError{ExceptionDetails: e.ExceptionDetails}).Error())
 		case *log.EventEntryAdded:
-			if e.Entry.Level == log.LevelError {
+			if e.Entry.Level == log.EntryLevelError {
 				s.addConsoleError(e.Entry.Text + " " + e.Entry.URL)
 			}
 		}
 	})
-	if err := chromedp.Run(ctx); err != nil { // the browser lives as long as the context of this call
+	if err != nil {
 		t.Fatalf("starting chromium: %v", err)
 	}
 	return s
@@ -88,27 +90,49 @@ func (s *browserTab) consoleErrors() []string {
 	return s.errors
 }
 
-func (s *browserTab) do(t *testing.T, actions ...chromedp.Action) {
+// step is an action without a result.
+type step = chromedp.Action[chromedp.Void]
+
+// get runs an action, and returns its result.
+func (s *browserTab) get[T any](t *testing.T, action chromedp.Action[T]) T {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(s, 2*harness.StartTime)
 	defer cancel()
-	if err := chromedp.Run(ctx, actions...); err != nil {
-		var text string
-		_ = chromedp.Run(s, chromedp.Evaluate("document.body.innerText", &text)) // best effort, for the failure message
+	result, err := chromedp.Run(ctx, action)
+	if err != nil {
+		text, _ := chromedp.Run(s, chromedp.Evaluate[string]("document.body.innerText")) // best effort
 		t.Fatalf("in the browser: %v\n%s", err, text)
 	}
+	return result
+}
+
+func (s *browserTab) do(t *testing.T, steps ...step) {
+	t.Helper()
+	s.get(t, chromedp.Steps(steps...))
+}
+
+// script runs JavaScript.
+func script(text string) step { return chromedp.Evaluate[chromedp.Void](text) }
+
+// devTools sends a command of the DevTools protocol.
+func devTools[P any](command cdp.Command[P, cdp.Empty], params P) step {
+	return chromedp.Func(func(ctx context.Context, tab *chromedp.Target) error {
+		_, err := cdp.Call(ctx, tab, command, params)
+		return err
+	})
 }
 
 // retryIfStale looks an element up again if the page has replaced it between finding and
 // using it. The browser says so before any click or key is sent.
-func retryIfStale(action chromedp.Action) chromedp.ActionFunc {
-	return func(ctx context.Context) error {
+func retryIfStale(action step) step {
+	return chromedp.Func(func(ctx context.Context, tab *chromedp.Target) error {
 		for {
-			if err := action.Do(ctx); err == nil || !strings.Contains(err.Error(), "Could not find node with given id") {
+			_, err := action(ctx, tab)
+			if err == nil || !strings.Contains(err.Error(), "Could not find node with given id") {
 				return err
 			}
 		}
-	}
+	})
 }
 
 // shows waits until a part of the page has a text.
@@ -121,7 +145,8 @@ func (s *browserTab) shows(t *testing.T, part, text string) {
 // waitFor waits until a JavaScript expression is true.
 func (s *browserTab) waitFor(t *testing.T, expression string) {
 	t.Helper()
-	s.do(t, chromedp.Poll(expression, nil, chromedp.WithPollingInterval(50*time.Millisecond), chromedp.WithPollingTimeout(0)))
+	s.do(t, chromedp.Poll[chromedp.Void](expression,
+		chromedp.WithPollingInterval(50*time.Millisecond), chromedp.WithPollingTimeout(0)))
 }
 
 // click clicks an element with the mouse. If the layout shifts and the click misses, it is
@@ -133,12 +158,15 @@ func (s *browserTab) click(t *testing.T, xpath string) {
 			hit = !!document.evaluate(%q, document).iterateNext()?.contains(e.target);
 			if (!hit) { e.preventDefault(); e.stopPropagation(); }
 		}, {capture: true, signal: aim.signal})`, xpath)
-	s.do(t, chromedp.Evaluate(watch, nil), chromedp.ActionFunc(func(ctx context.Context) (err error) {
+	click := chromedp.Func(func(ctx context.Context, tab *chromedp.Target) (err error) {
 		for hit := false; !hit && err == nil; {
-			err = chromedp.Run(ctx, retryIfStale(chromedp.Click(xpath, chromedp.BySearch, chromedp.NodeVisible)), chromedp.Evaluate("hit", &hit))
+			if _, err = retryIfStale(chromedp.Click(xpath, chromedp.NodeVisible))(ctx, tab); err == nil {
+				hit, err = chromedp.Evaluate[bool]("hit")(ctx, tab)
+			}
 		}
 		return err
-	}), chromedp.Evaluate("aim.abort()", nil))
+	})
+	s.do(t, script(watch), click, script("aim.abort()"))
 }
 
 // press clicks the button with the given label.
@@ -158,7 +186,7 @@ func (s *browserTab) confirmAfterForecast(t *testing.T, reason string) {
 // confirm submits the open dialog, waits until all nodes have applied the change, and closes it.
 func (s *browserTab) confirm(t *testing.T, reason string) {
 	t.Helper()
-	s.do(t, retryIfStale(chromedp.SendKeys("#reason", reason+"\r", chromedp.ByQuery)))
+	s.do(t, retryIfStale(chromedp.SendKeys(chromedp.CSS("#reason"), reason+"\r")))
 	s.shows(t, "#confirm", "Applied on 3 of 3 nodes")
 	s.press(t, "Close")
 }
@@ -166,18 +194,16 @@ func (s *browserTab) confirm(t *testing.T, reason string) {
 func (s *browserTab) open(t *testing.T, view string) {
 	t.Helper()
 	s.click(t, `//nav/a[@href="#`+view+`"]`)
-	s.do(t, chromedp.WaitVisible(`nav a[href="#`+view+`"][aria-current]`, chromedp.ByQuery))
+	s.do(t, chromedp.WaitVisible(chromedp.CSS(`nav a[href="#`+view+`"][aria-current]`)))
 }
 
 // accessible checks what is shown with axe.
 func (s *browserTab) accessible(t *testing.T, checker, view string) {
 	t.Helper()
-	var found []string
-	s.do(t, chromedp.Evaluate("if (!window.axe) {"+checker+"}; 0", nil), chromedp.Evaluate(`axe.run().then((r) => r.violations
+	s.do(t, script("if (!window.axe) {"+checker+"}; 0"))
+	found := s.get(t, chromedp.Evaluate[[]string](`axe.run().then((r) => r.violations
 		.filter((v) => ["serious", "critical"].includes(v.impact))
-		.flatMap((v) => v.nodes.map((n) => v.id + " " + n.html + " " + n.failureSummary)))`, &found, func(p *runtime.EvaluateParams) *runtime.EvaluateParams {
-		return p.WithAwaitPromise(true)
-	}))
+		.flatMap((v) => v.nodes.map((n) => v.id + " " + n.html + " " + n.failureSummary)))`, chromedp.EvalAwaitPromise))
 	if len(found) > 0 {
 		t.Errorf("view %s: %s", view, strings.Join(found, "\n"))
 	}
@@ -267,7 +293,7 @@ func TestDashboard(t *testing.T) {
 	s.shows(t, "#notice", "cannot reach most locations") // after half a minute
 	c.Regions[0].Kill()
 	s.shows(t, "#notice", "is not responding")
-	s.do(t, chromedp.WaitVisible("body.stale", chromedp.ByQuery))
+	s.do(t, chromedp.WaitVisible(chromedp.CSS("body.stale")))
 }
 
 // startDashboardCluster starts three regions with an API and latency samples. The third
@@ -310,8 +336,7 @@ func (s *browserTab) checkAPIs(t *testing.T) {
 		s.shows(t, ".api", text)
 	}
 	s.shows(t, ".policies ol ol", "set-header orders.xml:2")
-	var text string
-	s.do(t, chromedp.Evaluate("document.body.textContent", &text))
+	text := s.get(t, chromedp.Evaluate[string]("document.body.textContent"))
 	if strings.Contains(text, "hunter2") {
 		t.Errorf("the page contains a named value: %s", text)
 	}
@@ -323,7 +348,7 @@ func (s *browserTab) checkLossDrill(t *testing.T) {
 	s.open(t, "drills")
 	s.press(t, "Start a drill")
 	s.shows(t, "#confirm .preview", "For locations without a unitCapacity")
-	s.do(t, chromedp.SetValue("#drill-mode", "loss", chromedp.ByQuery))
+	s.do(t, chromedp.SetValue(chromedp.CSS("#drill-mode"), "loss"))
 	s.confirmAfterForecast(t, "rehearsal")
 	s.shows(t, "main", "ends in")
 	s.shows(t, "#summary", "1 drill running")
@@ -342,7 +367,7 @@ func (s *browserTab) checkChart(t *testing.T) {
 	t.Helper()
 	s.open(t, "overview")
 	s.waitFor(t, `document.querySelector(".plot .y-tick")?.textContent === "0/s"`)
-	s.do(t, chromedp.Evaluate(`document.querySelector(".plot").focus()`, nil), chromedp.KeyEvent(kb.Home))
+	s.do(t, script(`document.querySelector(".plot").focus()`), chromedp.KeyEvent(kb.Home))
 	s.shows(t, ".plot .tooltip.right", "West US 2") // the tooltip is on the side opposite the point
 }
 
@@ -351,7 +376,7 @@ func (s *browserTab) checkChart(t *testing.T) {
 func (s *browserTab) checkSlowRequests(t *testing.T) {
 	t.Helper()
 	s.open(t, "apis")
-	s.do(t, chromedp.Reload(), chromedp.Evaluate(`{
+	s.do(t, chromedp.Reload(), script(`{
 		const original = fetch, gate = Promise.withResolvers();
 		window.unblock = gate.resolve;
 		window.fetch = async (path, options) => {
@@ -359,7 +384,7 @@ func (s *browserTab) checkSlowRequests(t *testing.T) {
 			await gate.promise;
 			return original(path); // without the timeout, which may have expired
 		};
-	}; 0`, nil))
+	}; 0`))
 	s.open(t, "backends")
 	s.shows(t, "main .loading", "Loading")
 	s.open(t, "drills")
@@ -368,7 +393,7 @@ func (s *browserTab) checkSlowRequests(t *testing.T) {
 	s.open(t, "overview")
 	s.shows(t, "#s-locations-section table", "West Europe")
 	s.open(t, "backends")
-	s.do(t, chromedp.Evaluate("unblock()", nil))
+	s.do(t, script("unblock()"))
 	s.shows(t, "main", "Pool orders")
 }
 
@@ -386,7 +411,7 @@ func (s *browserTab) checkLastRegion(t *testing.T, c *harness.Cluster) {
 	s.open(t, "overview")
 	s.press(t, "Disable "+last.Display)
 	s.shows(t, "#confirm form [role=alert]", "No working endpoint would be left")
-	s.do(t, retryIfStale(chromedp.SendKeys("#reason", "by mistake\r", chromedp.ByQuery)))
+	s.do(t, retryIfStale(chromedp.SendKeys(chromedp.CSS("#reason"), "by mistake\r")))
 	s.waitFor(t, `document.activeElement.id === "last-region"`) // the browser points at the missing confirmation
 	harness.AwaitDisabled(t, harness.ConvergeTime, last.ID, false, c.Regions...)
 	s.click(t, `//input[@id="last-region"]`)
@@ -433,9 +458,8 @@ func (s *browserTab) checkLatency(t *testing.T) {
 		"Germany": `^level4 Germany: 2\d\d ms, measured \(6 samples\), mainly to ` + hostilePlace + `$`,
 		"France":  `^url\(#hatch\d\) France: about \d+ ms, estimated, to West Europe$`,
 	} {
-		var got string
-		s.do(t, chromedp.Evaluate(fmt.Sprintf(`[...document.querySelectorAll(".countries > path")].filter((p) => p.textContent.startsWith(%q))
-			.map((p) => (p.getAttribute("class") ?? p.getAttribute("fill")) + " " + p.textContent).join()`, country), &got))
+		got := s.get(t, chromedp.Evaluate[string](fmt.Sprintf(`[...document.querySelectorAll(".countries > path")].filter((p) => p.textContent.startsWith(%q))
+			.map((p) => (p.getAttribute("class") ?? p.getAttribute("fill")) + " " + p.textContent).join()`, country)))
 		if !regexp.MustCompile(pattern).MatchString(got) {
 			t.Errorf("%s on the map: got %q, want %s", country, got, pattern)
 		}
@@ -447,7 +471,7 @@ func (s *browserTab) checkLatency(t *testing.T) {
 func (s *browserTab) checkAllViews(t *testing.T) {
 	t.Helper()
 	checker := fetchAxe(t)
-	s.do(t, chromedp.Evaluate(`location.hash = "trace?name=contoso&client=193.99.144.80"`, nil))
+	s.do(t, script(`location.hash = "trace?name=contoso&client=193.99.144.80"`))
 	s.shows(t, "main", "Endpoints of contoso")
 	s.accessible(t, checker, "trace")
 	views := []string{"history", "profiles", "apis", "backends", "latency", "drills", "cluster", "audit", "overview"}
@@ -456,9 +480,8 @@ func (s *browserTab) checkAllViews(t *testing.T) {
 		s.waitFor(t, `!document.querySelector("main .loading")`)
 		s.accessible(t, checker, view)
 		s.checkNotClipped(t, view)
-		var elements int
-		var title string
-		s.do(t, chromedp.Evaluate(`document.querySelectorAll("main i, main img, dialog img").length`, &elements), chromedp.Title(&title))
+		elements := s.get(t, chromedp.Evaluate[int](`document.querySelectorAll("main i, main img, dialog img").length`))
+		title := s.get(t, chromedp.Title())
 		if elements > 0 || title == "run" {
 			t.Errorf("view %s: got %d elements made from user input, and title %q", view, elements, title)
 		}

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/chromedp/cdproto/emulation"
-	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
@@ -18,12 +17,9 @@ import (
 )
 
 // evaluate returns the result of the body of an asynchronous JavaScript function, as text.
-func (s *browserTab) evaluate(t *testing.T, body string) (result string) {
+func (s *browserTab) evaluate(t *testing.T, body string) string {
 	t.Helper()
-	s.do(t, chromedp.Evaluate("(async () => {"+body+"})().then(String)", &result, func(p *runtime.EvaluateParams) *runtime.EvaluateParams {
-		return p.WithAwaitPromise(true)
-	}))
-	return result
+	return s.get(t, chromedp.Evaluate[string]("(async () => {"+body+"})().then(String)", chromedp.EvalAwaitPromise))
 }
 
 func (s *browserTab) visit(t *testing.T, fragment string) {
@@ -61,7 +57,7 @@ func (s *browserTab) checkHistory(t *testing.T, toggled *harness.Region) {
 	s.shows(t, "#s-traffic-by-service-section table", "contoso")
 	s.shows(t, "#s-incidents-section", "Gateways counted")
 	s.waitFor(t, `!!document.querySelector(".plot .event-mark.warn")`)
-	s.do(t, chromedp.Evaluate(`document.querySelector(".plot").focus()`, nil), chromedp.KeyEvent(kb.Home))
+	s.do(t, script(`document.querySelector(".plot").focus()`), chromedp.KeyEvent(kb.Home))
 	s.shows(t, ".tooltip", "no data") // the cluster did not exist yet
 	// The first plan may have a mark of its own, and the marks move as time passes.
 	s.waitFor(t, fmt.Sprintf(`["Home", "PageDown", "PageDown", "PageDown"].some((key) => {
@@ -77,7 +73,7 @@ func (s *browserTab) checkHistory(t *testing.T, toggled *harness.Region) {
 	s.evaluate(t, "history.back()")
 	s.waitFor(t, fmt.Sprintf(`document.getElementById("location").value === %q`, toggled.ID))
 
-	s.do(t, emulation.SetTimezoneOverride("Asia/Kolkata"))
+	s.do(t, devTools(emulation.SetTimezoneOverride, emulation.SetTimezoneOverrideParams{TimezoneID: "Asia/Kolkata"}))
 	s.choose(t, "range", "custom")
 	s.choose(t, "until", "2020-01-02T12:00")
 	s.shows(t, "main", "The time range is invalid")
@@ -112,7 +108,7 @@ func TestDashboardWithLimitedToken(t *testing.T) {
 	}
 	s := newBrowserTab(t, r)
 	s.visit(t, "history?range=15m")
-	s.do(t, chromedp.SendKeys("[name=token]", token+"\r", chromedp.ByQuery), chromedp.WaitVisible("#history", chromedp.ByQuery))
+	s.do(t, chromedp.SendKeys(chromedp.CSS("[name=token]"), token+"\r"), chromedp.WaitVisible(chromedp.CSS("#history")))
 	s.shows(t, "#s-timeline-section", "migration")
 	s.shows(t, "#s-incidents-section", "Full report")
 	s.shows(t, "#s-traffic-by-service-section table", "pay")

@@ -147,8 +147,8 @@ func TestIncidentAmongManyServices(t *testing.T) {
 	var admin *browserTab
 	for _, service := range []string{"s137", "s042"} {
 		admin = newBrowserTab(t, first)
-		admin.do(t, chromedp.SendKeys("[name=token]", tokens[service]+"\r", chromedp.ByQuery),
-			chromedp.WaitVisible("#problems", chromedp.ByQuery))
+		admin.do(t, chromedp.SendKeys(chromedp.CSS("[name=token]"), tokens[service]+"\r"),
+			chromedp.WaitVisible(chromedp.CSS("#problems")))
 		admin.shows(t, "#s-locations-section", "Japan East")
 		buttons := admin.evaluate(t, `return document.querySelectorAll("#s-locations-section button").length`)
 		if isTeam := service == "s137"; isTeam != (buttons == "0") {
@@ -205,7 +205,7 @@ func (c *servicesCluster) checkCauses(t *testing.T, want []string) {
 func (s *browserTab) manageService(t *testing.T, c *servicesCluster, name string) {
 	t.Helper()
 	if s.evaluate(t, `return document.querySelectorAll("#find-service").length`) == "1" {
-		s.do(t, retryIfStale(chromedp.SendKeys("#find-service", name[1:], chromedp.ByQuery)))
+		s.do(t, retryIfStale(chromedp.SendKeys(chromedp.CSS("#find-service"), name[1:])))
 	}
 	s.waitFor(t, `document.querySelectorAll("#s-services-section tbody tr").length === 1`)
 	s.click(t, fmt.Sprintf(`//a[.="%s.gtm.test"]`, name))
@@ -222,8 +222,8 @@ func (s *browserTab) manageService(t *testing.T, c *servicesCluster, name string
 	s.confirm(t, "done")
 
 	s.press(t, "Start a drill")
-	s.do(t, chromedp.SetValue("#drill-for", "2s", chromedp.ByQuery),
-		chromedp.SetValue("#drill-maxRecoverySeconds", "10", chromedp.ByQuery))
+	s.do(t, chromedp.SetValue(chromedp.CSS("#drill-for"), "2s"),
+		chromedp.SetValue(chromedp.CSS("#drill-maxRecoverySeconds"), "10"))
 	s.screenshots(t, "drill-form")
 	s.confirm(t, "rehearsal")
 	s.waitFor(t, `document.querySelector("#s-drills-section .state.good")?.innerText === "met"`)
@@ -244,10 +244,9 @@ func (s *browserTab) screenshots(t *testing.T, name string) {
 		return
 	}
 	for _, width := range []int64{390, 1280} {
-		var png []byte
 		s.do(t, chromedp.EmulateViewport(width, 900))
 		s.waitFor(t, `!document.querySelector("main .loading")`)
-		s.do(t, chromedp.FullScreenshot(&png, 100))
+		png := s.get(t, chromedp.FullScreenshot(100))
 		if err := os.WriteFile(filepath.Join(dir, fmt.Sprintf("%s-%d.png", name, width)), png, 0o600); err != nil {
 			t.Fatal(err)
 		}

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/chromedp/cdproto/browser"
+	"github.com/chromedp/cdproto/cdp"
 	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/chromedp"
 
@@ -46,7 +47,7 @@ func (c *ssoCluster) signInToDashboard(t *testing.T, s *browserTab) {
 	s.arrives(t, `has not verified the email address "unverified@example.com"`)
 	s.screenshots(t, "login-refused")
 
-	s.do(t, network.ClearBrowserCookies()) // signs out at the provider
+	s.do(t, devTools(network.ClearBrowserCookies, cdp.Empty{})) // signs out at the provider
 	s.signIn(t, "alice")
 	s.arrives(t, alice+" (admin)")
 	if got := s.evaluate(t, "return location.href"); got != link {
@@ -100,7 +101,8 @@ func (c *ssoCluster) checkNamedChanges(t *testing.T, laptop, remote userCLI) {
 
 func (c *ssoCluster) downloadReport(t *testing.T, s *browserTab) {
 	dir := t.TempDir()
-	s.do(t, browser.SetDownloadBehavior(browser.SetDownloadBehaviorBehaviorAllow).WithDownloadPath(dir))
+	s.do(t, devTools(browser.SetDownloadBehavior,
+		browser.SetDownloadBehaviorParams{Behavior: browser.SetDownloadBehaviorBehaviorAllow, DownloadPath: dir}))
 	s.do(t, chromedp.Navigate(c.eu.dashboard+"/#drills"))
 	s.arrives(t, "Markdown")
 	s.press(t, "Download the report as HTML")
@@ -127,7 +129,7 @@ func (c *ssoCluster) workDuringOutage(t *testing.T, s *browserTab, laptop userCL
 		s.open(t, "overview")
 		s.press(t, "Disable westus2")
 		s.shows(t, "#confirm .preview", "Checks and DNS changes")
-		s.do(t, retryIfStale(chromedp.SendKeys("#reason", "browser-"+when+"\r", chromedp.ByQuery)))
+		s.do(t, retryIfStale(chromedp.SendKeys(chromedp.CSS("#reason"), "browser-"+when+"\r")))
 		s.shows(t, "#confirm", "2 of 3 nodes")
 		c.checkRecorded(t, c.eu, alice, "browser-"+when)
 		laptop.awaits(c.jp.dashboard, "location show westus2", "browser-"+when)

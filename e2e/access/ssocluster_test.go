@@ -189,8 +189,8 @@ func (s *browserTab) arrives(t *testing.T, text string) {
 	const content = `document.readyState === "complete" ? location.href + "\n" + document.body.innerText : ""`
 	hosttest.Eventually(t, harness.StartTime, "a page with "+text, func() (bool, string) {
 		var got string
-		s.do(t, chromedp.ActionFunc(func(ctx context.Context) error {
-			_ = chromedp.Evaluate(content, &got).Do(ctx) // fails during a navigation
+		s.do(t, chromedp.Func(func(ctx context.Context, tab *chromedp.Target) error {
+			got, _ = chromedp.Evaluate[string](content)(ctx, tab) // fails during a navigation
 			return nil
 		}))
 		return strings.Contains(got, text), got
@@ -200,7 +200,7 @@ func (s *browserTab) arrives(t *testing.T, text string) {
 // leave runs a script that navigates to another page.
 func (s *browserTab) leave(t *testing.T, format string, args ...any) {
 	t.Helper()
-	s.do(t, chromedp.Evaluate("setTimeout(() => {"+fmt.Sprintf(format, args...)+"})", nil))
+	s.do(t, script("setTimeout(() => {"+fmt.Sprintf(format, args...)+"})"))
 }
 
 // follow waits for a page with a text, and clicks a link or button that leads to another.

@@ -23,7 +23,7 @@ import (
 	"meridian/internal/testing/hosttest"
 )
 
-const openAIPackage = "openai@6.49.0"
+const openAIPackage = "openai@7.83.0"
 
 // startModel starts a mock of OpenAI's API that reports 40 tokens for each call. A stream
 // has 20 words, and pauses after the first until /resume is requested.

@@ -167,7 +167,8 @@ func readDatabase(file []byte, from source) (*layer, databaseInfo, error) {
 	if err != nil {
 		return nil, databaseInfo{}, fmt.Errorf("opening: %w", err)
 	}
-	if err := verify(db); err != nil {
+	db.Metadata.Description = map[string]string{"en": "unused"} // Verify requires one, but the format does not
+	if err := db.Verify(); err != nil {
 		return nil, databaseInfo{}, fmt.Errorf("verifying: %w", err)
 	}
 	records := newRecordReader(from)
@@ -183,23 +184,8 @@ func readDatabase(file []byte, from source) (*layer, databaseInfo, error) {
 }
 
 // errSharedNodes means that a search tree has more networks than its size allows, which is one more
-// than it has nodes. Without that limit, a tiny file could describe 2^128 networks.
+// than it has nodes. Verify allows 128 times as many, and decoding them all would take too long.
 var errSharedNodes = errors.New("the search tree is damaged: its branches must not share nodes")
-
-// verify checks that a database is undamaged, and that listing its networks will end.
-func verify(db *maxminddb.Reader) error {
-	db.Metadata.Description = map[string]string{"en": "unused"} // Verify requires one, but the format does not
-	if err := db.Verify(); err != nil {
-		return err
-	}
-	leaves, limit := uint(0), 4*(db.Metadata.NodeCount+1) // up to three IPv6 ranges are aliases of IPv4
-	for range db.Networks(maxminddb.IncludeAliasedNetworks(), maxminddb.IncludeNetworksWithoutData()) {
-		if leaves++; leaves > limit {
-			return errSharedNodes
-		}
-	}
-	return nil
-}
 
 // readNetworks decodes a verified database, without the IPv6 aliases of IPv4. It also returns the
 // number of networks that have a record.

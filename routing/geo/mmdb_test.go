@@ -286,7 +286,7 @@ func TestDatabaseThatCannotBeRead(t *testing.T) {
 
 // sharedNodes returns a database in which both branches of each node point to the next node. Its n
 // nodes describe 2^n networks.
-func sharedNodes(t testing.TB, leaf byte) []byte {
+func sharedNodes(t testing.TB, depth int, leaf byte) []byte {
 	t.Helper()
 	file := bytes.Clone(mmdb(t, "test", time.Now(), network{"11.1.2.3/32", dbIP("DE", "", nil)}))
 	db, err := maxminddb.OpenBytes(file)
@@ -297,7 +297,6 @@ func sharedNodes(t testing.TB, leaf byte) []byte {
 	if db.Metadata.RecordSize != 24 || nodes < 100 || nodes > 250 {
 		t.Fatalf("got %d nodes of two times %d bits", nodes, db.Metadata.RecordSize)
 	}
-	const depth = 100
 	for i := range depth {
 		left, right := byte(i+1), byte(i+1)
 		if i == depth-1 {
@@ -308,12 +307,14 @@ func sharedNodes(t testing.TB, leaf byte) []byte {
 	return file
 }
 
-// TestSharedNodes checks that a small file with 2^100 networks is rejected immediately.
+// TestSharedNodes checks that a small file with 2^12 or 2^100 networks is rejected immediately.
 func TestSharedNodes(t *testing.T) {
 	for name, leaf := range map[string]byte{"half of the leaves empty": 0, "all leaves with data": 16} {
-		_, _, err := readDatabase(sharedNodes(t, leaf), 1)
-		if err == nil || !strings.Contains(err.Error(), "must not share nodes") {
-			t.Errorf("%s: got %v", name, err)
+		for depth, want := range map[int]string{12: "must not share nodes", 100: "invalid search tree"} {
+			_, _, err := readDatabase(sharedNodes(t, depth, leaf), 1)
+			if err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("%s, depth %d: got %v, want %q", name, depth, err, want)
+			}
 		}
 	}
 }
@@ -400,8 +401,8 @@ func FuzzDatabase(f *testing.F) {
 	for _, file := range broken(f) {
 		f.Add(file)
 	}
-	f.Add(sharedNodes(f, 0))
-	f.Add(sharedNodes(f, 16))
+	f.Add(sharedNodes(f, 100, 0))
+	f.Add(sharedNodes(f, 100, 16))
 	f.Fuzz(func(t *testing.T, file []byte) {
 		l, _, err := readDatabase(file, 1)
 		if err != nil {

@@ -133,9 +133,16 @@ func (t *translator) arguments(args string) (string, error) {
 		}
 		t.template.filters[name] = t.filters[name]
 	}
-	return t.inequality.ReplaceAllStringFunc(args, func(s string) string {
+	args = t.inequality.ReplaceAllStringFunc(args, func(s string) string {
 		if m := t.inequality.FindStringSubmatch(s); m[1] != "" {
 			return fmt.Sprintf(" (%s | %s) %s (%s | %s) ", m[1], orderFilter, m[2], m[3], orderFilter)
+		}
+		return s
+	})
+	// Liquid strings have no escape sequences, but the library reads them between double quotes.
+	return t.names.ReplaceAllStringFunc(args, func(s string) string {
+		if s[0] == '"' {
+			return strings.ReplaceAll(s, `\`, `\\`)
 		}
 		return s
 	}), nil

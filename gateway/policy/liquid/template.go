@@ -55,6 +55,7 @@ func Compile(source string, unescape func(string) string) (t *Template, failure 
 	t = &Template{config: render.NewConfig(), filters: map[string]filter{outputFilter: output, whereFilter: where, orderFilter: orderKey}}
 	tags.AddStandardTags(&t.config)
 	t.config.UnregisterTag("include")
+	t.config.UnregisterTag("render")
 	t.config.AddTag(stepTag, compileStep)
 	if source, failure = newTranslator(t, unescape).translate(source); failure != nil {
 		return nil, failure

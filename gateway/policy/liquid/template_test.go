@@ -67,6 +67,15 @@ func TestTags(t *testing.T) {
 	})
 }
 
+func TestStringsHaveNoEscapes(t *testing.T) {
+	check(t, input("application/json", orderJSON), map[string]string{
+		`{{ "C:\new\\table" }} {{ 'C:\new' }}`:                  `C:\new\\table C:\new`,
+		`{{ "a\" | Append: "b" }}`:                              `a\b`,
+		`{% assign q = "\" %}{{ "a/b" | Replace: "/", q }}`:     `a\b`,
+		`{% if "\n" == '\n' and 1 &lt; 2 %}the same{% endif %}`: "the same",
+	})
+}
+
 func TestLargeIntegers(t *testing.T) {
 	check(t, input("application/json", `{"a":12345678901234567891,"b":12345678901234567892,"all":[100000000000000000000,7,-99999999999999999999]}`), map[string]string{
 		`{{body.a}} {{body.b | Append: "x"}}`:                                                    "12345678901234567891 12345678901234567892x",
@@ -120,6 +129,7 @@ func TestInvalidBody(t *testing.T) {
 func TestSyntaxErrors(t *testing.T) {
 	for source, want := range map[string]string{
 		`{% include "a" %}`:              `the tag "include" is not supported`,
+		`{% render "a" %}`:               `the tag "render" is not supported`,
 		`{% step -1 %}`:                  `the tag "step" is not supported`,
 		`{{ a | upcase }}`:               `unknown filter "upcase"`,
 		`{{ a b }}`:                      `syntax error in "a b"`,
