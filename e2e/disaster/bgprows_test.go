@@ -67,7 +67,7 @@ type bgpTrial struct {
 
 func runBGPTrial(t *testing.T, r bgpRow) *bgpTrial {
 	c := startCluster(t, r.setup)
-	tr := &bgpTrial{trial: trial{cluster: c}, home: c.regions[0], backup: c.regions[1], node: c.nodes[0]}
+	tr := &bgpTrial{cluster: c, home: c.regions[0], backup: c.regions[1], node: c.nodes[0]}
 	for _, region := range c.regions {
 		c.awaitRoute(t, region, region)
 	}

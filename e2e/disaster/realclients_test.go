@@ -25,7 +25,8 @@ type realClient struct {
 	documented bool     // it has the settings of docs/dns/clients.md, which for some is only the timeout
 	light      bool     // it also runs with -short
 	needs      []string // programs
-	script     string   // starts it in an empty directory; see clientBoot
+	npm        string   // a package to install in its directory
+	script     string   // starts it in a directory of its own; see clientBoot
 }
 
 // resultPattern matches the start and end of a request in Unix milliseconds, and then the
@@ -77,9 +78,10 @@ func realClients() []realClient {
 		{name: grpcDocumented, documented: true, light: true, script: goScript},
 		{name: "Java", needs: java, script: javaScript + "default"},
 		{name: "Java, configured", documented: true, needs: java, script: javaScript + "documented"},
+		{name: "Node", needs: []string{"node"}, script: `NODE_EXTRA_CA_CERTS=$CA exec node "$SOURCES/fetch.js" "$URL"`},
 		{
-			name: "Node", documented: true, light: true, needs: []string{"node"},
-			script: `NODE_EXTRA_CA_CERTS=$CA exec node "$SOURCES/fetch.js" "$URL"`,
+			name: "Node, configured", documented: true, light: true, needs: []string{"node", "npm"}, npm: "undici@8.14.1",
+			script: `cp "$SOURCES/http1.mjs" .; NODE_EXTRA_CA_CERTS=$CA exec node --import ./http1.mjs "$SOURCES/fetch.js" "$URL"`,
 		},
 		{
 			name: "Python", documented: true, needs: []string{"python3"},
@@ -131,6 +133,9 @@ func (c *cluster) startClientProcess(t *testing.T, home *region, client realClie
 	}
 	dir := hosttest.Folder(t)
 	hosttest.Write(t, dir, "resolv.conf", "nameserver "+home.client+"\n", "boot", clientBoot+client.script)
+	if client.npm != "" {
+		hosttest.Run(t, "npm", "install", "--silent", "--ignore-scripts", "--no-audit", "--prefer-offline", "--prefix", dir, client.npm)
+	}
 	env := []string{
 		goClientEnv + "=" + client.name, "TEST_BINARY=" + binary, "SOURCES=" + sources,
 		"URL=https://" + c.host + c.path, "CA=" + c.dir + "/conf/ca.crt", "no_proxy=*", "NO_PROXY=*",

@@ -16,6 +16,7 @@ func TestSnippetsAreTestedCode(t *testing.T) {
 		"go":     "goclient_test.go",
 		"java":   clientSources + "/Client.java",
 		"js":     clientSources + "/fetch.js",
+		"mjs":    clientSources + "/http1.mjs",
 		"python": clientSources + "/client.py",
 	}
 	unindent := func(code string) string { return regexp.MustCompile(`(?m)^[ \t]+`).ReplaceAllString(code, "") }

@@ -47,7 +47,7 @@ func newSteeringTrial(t *testing.T, c *cluster, r steeringRow) *steeringTrial {
 		region.setBehavior(t, region.behavior)
 	}
 	<-time.After(quietTime) // the service time becomes the normal latency
-	return &steeringTrial{trial: trial{cluster: c, row: r.row}}
+	return &steeringTrial{cluster: c, row: r.row}
 }
 
 func runSteeringTrial(t *testing.T, r steeringRow) *steeringTrial {
