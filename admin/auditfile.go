@@ -270,8 +270,8 @@ func (l *AuditLog) resume() error {
 // returns entries about anything that was wrong.
 func (l *AuditLog) resumeFiles(files []uint64, noted api.AuditHead) ([]api.AuditEntry, error) {
 	var notes []api.AuditEntry
-	for i := len(files) - 1; i >= 0; i-- {
-		tail, err := readTail(filepath.Join(l.o.Dir, auditName(files[i])))
+	for i, file := range slices.Backward(files) {
+		tail, err := readTail(filepath.Join(l.o.Dir, auditName(file)))
 		if err != nil {
 			return nil, err
 		}
@@ -280,7 +280,7 @@ func (l *AuditLog) resumeFiles(files []uint64, noted api.AuditHead) ([]api.Audit
 		}
 		l.head = tail.head
 		if i == len(files)-1 && !tail.broken {
-			if notes, err = l.reopen(files[i], tail); err != nil {
+			if notes, err = l.reopen(file, tail); err != nil {
 				return nil, err
 			}
 		}

@@ -16,10 +16,10 @@ func (c *fakeCluster) Autoscale(_ context.Context, location string) ([]api.Autos
 	}
 	all := []api.Autoscale{{
 		Location: "westus2", Name: "West US 2", Units: 2, Wanted: 3, Why: "3 ordered by autoscale", Setting: "gateways",
-		CooldownUntil: ptr(at("2026-01-02T04:04:05Z")), Node: "us-1", Driver: "command", Error: "exit status 1", Attempts: 2, Retry: ptr(at("2026-01-02T03:04:07Z")),
+		CooldownUntil: new(at("2026-01-02T04:04:05Z")), Node: "us-1", Driver: "command", Error: "exit status 1", Attempts: 2, Retry: new(at("2026-01-02T03:04:07Z")),
 		Evaluation: &api.Evaluation{
 			At: at("2026-01-02T03:04:05Z"), Profile: "default", Minimum: 1, Maximum: 4, Default: 2, Text: "Capacity is 82",
-			Rules: []api.RuleReading{{Metric: "Capacity", Window: 1800, Operator: ">", Threshold: 70, Value: ptr(82.0), Collected: true, Holds: true, Action: "+1", Cooldown: 3600}},
+			Rules: []api.RuleReading{{Metric: "Capacity", Window: 1800, Operator: ">", Threshold: 70, Value: new(82.0), Collected: true, Holds: true, Action: "+1", Cooldown: 3600}},
 		},
 		History: []api.Scaling{scaling("2026-01-02T03:04:05Z", "westus2", 2, 3), scaling("2026-01-01T03:04:05Z", "westus2", 1, 2)},
 	}, {

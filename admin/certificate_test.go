@@ -8,9 +8,9 @@ import (
 
 func (c *fakeCluster) Certificates(context.Context) ([]api.Certificate, error) {
 	return []api.Certificate{{
-		Host: "*.shop.gtm.test", Source: "acme", State: "failing", NotBefore: ptr(at("2026-01-02T03:04:05Z")), NotAfter: ptr(at("2026-04-02T03:04:05Z")),
-		Renewal: ptr(at("2026-03-02T03:04:05Z")), Issuer: "Example E1", Serial: "1f", Directory: "https://ca.test/dir", Node: "us-1",
-		Attempts: 2, Error: "rate limited", Retry: ptr(at("2026-03-02T04:04:05Z")),
+		Host: "*.shop.gtm.test", Source: "acme", State: "failing", NotBefore: new(at("2026-01-02T03:04:05Z")), NotAfter: new(at("2026-04-02T03:04:05Z")),
+		Renewal: new(at("2026-03-02T03:04:05Z")), Issuer: "Example E1", Serial: "1f", Directory: "https://ca.test/dir", Node: "us-1",
+		Attempts: 2, Error: "rate limited", Retry: new(at("2026-03-02T04:04:05Z")),
 	}, {
 		Host: "www.customer.test", Source: "acme", State: "missing", Alias: "_acme-challenge.www.customer.test. CNAME www.customer.test._acme-challenge.gtm.test.",
 	}}, nil

@@ -70,9 +70,9 @@ func change(t api.ChangeOptions) api.Change {
 	return api.Change{
 		ID: "c1", Kind: "intent", Object: "location/westus2", Property: "disableGateway", Value: "true", At: at("2026-01-02T03:04:05Z"),
 		By: t.By, Reason: t.Reason, Node: "westus2-1", Durable: 2, Wait: t.Wait, Reached: true, DryRun: t.DryRun,
-		Until: ptr(at("2026-01-02T03:34:05Z")), Findings: []api.Finding{{Rule: "capacity", Severity: "info", Text: "enough"}},
+		Until: new(at("2026-01-02T03:34:05Z")), Findings: []api.Finding{{Rule: "capacity", Severity: "info", Text: "enough"}},
 		Applied: []api.Applied{{Node: "00ff", Name: "westus2-1", Location: "westus2", Ms: 0.5}},
-		Missing: []api.Missing{{Node: "01ff", Name: "eu-1", UnreachableSince: ptr(at("2026-01-02T03:00:00Z")), Reason: "no contact"}},
+		Missing: []api.Missing{{Node: "01ff", Name: "eu-1", UnreachableSince: new(at("2026-01-02T03:00:00Z")), Reason: "no contact"}},
 		Answers: &api.AnswerChanges{Groups: 3, Profiles: []api.ProfileChange{{Name: "shop", Kind: "changed", Groups: 1, Examples: []api.AnswerChange{{Client: "203.0.113.0/24", Before: "a", After: "b"}}}}},
 	}
 }
@@ -113,13 +113,13 @@ func (c *fakeCluster) Plan(context.Context) (api.PlanState, error) {
 		Version: version(), Source: "api", Writer: api.PlanWriter{Node: "00ff", Here: true, Reachable: true, Why: "it is the primary node"},
 		Held:      &api.PlanHeld{Since: at("2026-01-02T03:04:05Z"), Why: "eu-1 cannot compile it", Problems: []api.PlanRefusal{{Node: "01ff", Problems: []api.PlanProblem{{File: "s.yaml", Line: 1, Column: 2, Message: "wrong"}}}}},
 		Rejected:  &api.PlanRejected{Node: "westus2-1", File: "s.yaml", Since: at("2026-01-02T03:04:05Z"), Why: "s.yaml:1:2: wrong"},
-		Nodes:     []api.PlanNode{{Node: "00ff", Name: "westus2-1", Version: ptr(version()), Current: true, Reachable: true}},
+		Nodes:     []api.PlanNode{{Node: "00ff", Name: "westus2-1", Version: new(version()), Current: true, Reachable: true}},
 		Schedules: []api.DrillSchedule{{Name: "weekly", Location: "westus2", Mode: "drain", Window: "Tue 10:00"}},
 	}, nil
 }
 
 func (c *fakeCluster) CheckPlan(_ context.Context, b api.Bundle) (api.PlanCheck, error) {
-	return api.PlanCheck{OK: true, Version: ptr(version()), Problems: []api.PlanProblem{{File: b.Name, Line: 1, Message: "unused", Warning: true}}, Answers: &api.AnswerChanges{Groups: len(b.Document)}}, nil
+	return api.PlanCheck{OK: true, Version: new(version()), Problems: []api.PlanProblem{{File: b.Name, Line: 1, Message: "unused", Warning: true}}, Answers: &api.AnswerChanges{Groups: len(b.Document)}}, nil
 }
 
 func (c *fakeCluster) PutPlan(ctx context.Context, b api.Bundle, ifMatch string, t api.ChangeOptions) (api.Change, error) {
@@ -148,7 +148,7 @@ func (c *fakeCluster) PlanDocument(_ context.Context, v string) (api.Bundle, err
 	if v != "" && v != "42" {
 		return api.Bundle{}, api.Errorf(api.NotFound, "plan %q: there is 42", v)
 	}
-	return api.Bundle{Version: ptr(version()), Document: "{}", Files: []api.File{{Path: "policies/a.xml", SHA256: "ff", Data: []byte("<a/>")}}}, nil
+	return api.Bundle{Version: new(version()), Document: "{}", Files: []api.File{{Path: "policies/a.xml", SHA256: "ff", Data: []byte("<a/>")}}}, nil
 }
 
 func (c *fakeCluster) PlanHistory(context.Context, int) ([]api.PlanEntry, error) {
@@ -242,7 +242,7 @@ func (c *fakeCluster) DrillReport(_ context.Context, id, format string) (api.Dri
 
 func (c *fakeCluster) Matrix(context.Context) (api.Matrix, error) {
 	target := func(id, conclusion string) api.MatrixTarget {
-		return api.MatrixTarget{ID: id, Verdict: "up", Conclusion: conclusion, Cells: []api.Cell{{Observer: "westus2", Verdict: "up", AgeMs: ptr(12.5), Fresh: true}}}
+		return api.MatrixTarget{ID: id, Verdict: "up", Conclusion: conclusion, Cells: []api.Cell{{Observer: "westus2", Verdict: "up", AgeMs: new(12.5), Fresh: true}}}
 	}
 	return api.Matrix{
 		Observers: []api.Observer{{Location: "westus2", State: "voting", Conclusion: "ok"}},

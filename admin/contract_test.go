@@ -86,7 +86,7 @@ func TestContract(t *testing.T) {
 		o.Sources.Identities = &fakeIdentities{}
 		o.Sources.Audit = func(context.Context, api.AuditQuery) (api.ClusterAudit, error) {
 			return api.ClusterAudit{
-				Entries: []api.ClusterAuditEntry{{AuditEntry: api.AuditEntry{Outcome: "done"}}},
+				Entries: []api.ClusterAuditEntry{{Outcome: "done"}},
 				Nodes:   []api.AuditNode{{State: api.AuditNodeGone, Chains: []api.AuditChain{{Verified: true}}}},
 			}, nil
 		}

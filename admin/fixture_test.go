@@ -36,8 +36,6 @@ func at(s string) time.Time {
 	return t
 }
 
-func ptr[T any](v T) *T { return &v }
-
 func monitor() api.MonitorConfig {
 	return api.MonitorConfig{Protocol: "HTTPS", Port: 443, Path: "/status", Interval: 30, Timeout: 10, Tolerated: 3, Rise: 1, Failback: "auto", Expected: []string{"200-202"}}
 }
@@ -80,7 +78,7 @@ func (f *fakeNode) Health(context.Context) (api.Health, error) {
 		return api.TargetHealth{
 			ID: id, Profile: profile, Check: "HTTPS :443/status", Verdict: verdict, Reason: "ok", Since: at("2026-01-02T03:04:05Z"), Monitor: monitor(),
 			LastProbe:  &api.Probe{At: at("2026-01-02T03:05:05Z"), OK: true, Reason: "ok", Status: 200, TotalMs: 12.5},
-			LastChange: &api.Incident{Target: id, From: "unchecked", To: verdict, Reason: "ok", Verdict: at("2026-01-02T03:04:05Z"), FirstProbe: ptr(at("2026-01-02T03:04:04Z"))},
+			LastChange: &api.Incident{Target: id, From: "unchecked", To: verdict, Reason: "ok", Verdict: at("2026-01-02T03:04:05Z"), FirstProbe: new(at("2026-01-02T03:04:04Z"))},
 		}
 	}
 	return api.Health{

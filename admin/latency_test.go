@@ -15,7 +15,7 @@ func (c *fakeCluster) Latency(context.Context) (api.Latency, error) {
 	saving := api.LatencySaving{Client: "198.51.100.0/24", Country: "EG", From: "westus2", To: "westeurope", FromMs: 180, ToMs: 60, Share: 1}
 	return api.Latency{
 		Mode: "observe", Version: 3, Networks: 1, Nodes: []api.LatencyNode{{Name: "us-1", Version: 3}},
-		Locations:      []api.LatencyLocation{{ID: "westus2", Ms: ptr(180.0)}},
+		Locations:      []api.LatencyLocation{{ID: "westus2", Ms: new(180.0)}},
 		Countries:      []api.LatencyCountry{{Code: "EG", Source: "measured", Ms: 180, Location: "westus2"}},
 		NetworkSavings: []api.LatencySaving{saving},
 	}, nil

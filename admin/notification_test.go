@@ -9,7 +9,7 @@ import (
 func (c *fakeCluster) Notifications(context.Context) ([]api.Notification, error) {
 	return []api.Notification{{
 		Name: "ops", Type: "Slack", Events: []string{"verdicts", "orders"}, Locations: []string{"westus2"}, Waiting: 1,
-		Since: ptr(at("2026-01-02T03:04:05Z")), Error: "hooks.slack.com answered 404 Not Found: no_service",
+		Since: new(at("2026-01-02T03:04:05Z")), Error: "hooks.slack.com answered 404 Not Found: no_service",
 	}}, nil
 }
 

@@ -28,7 +28,7 @@ func (p pageNode) Location(_ context.Context, id string) (api.Location, error) {
 		ID: id, Name: hostile, Status: "Online", Why: hostile,
 		Gateways: []api.Gateway{{Node: "westus2-1", Address: "203.0.113.10", Verdict: "up"}},
 		Settings: []api.Setting{{Property: "disableGateway", Effective: "false", Intent: &api.Intent{Value: "false", By: "token:alice", Reason: hostile}}},
-		Arrivals: &api.Arrivals{Served: 4711, T95: ptr(3.5), Text: hostile},
+		Arrivals: &api.Arrivals{Served: 4711, T95: new(3.5), Text: hostile},
 	}, nil
 }
 

@@ -119,8 +119,10 @@ func (p *page) finishSignIn(w http.ResponseWriter, r *http.Request) {
 	var login api.Login
 	origin, err := p.gate.originOf(r)
 	if err == nil {
-		grant := api.LoginGrant{Verifier: verifier.Value, Response: r.URL.RawQuery}
-		grant.RedirectURI = origin + callbackPath
+		grant := api.LoginGrant{
+			Verifier: verifier.Value, Response: r.URL.RawQuery,
+			RedirectURI: origin + callbackPath,
+		}
 		login, err = p.routes.finishLogin(r.Context(), grant)
 	}
 	if err != nil {

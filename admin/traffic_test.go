@@ -8,7 +8,7 @@ import (
 
 func (c *fakeCluster) Traffic(context.Context) (api.Traffic, error) {
 	return api.Traffic{Start: at("2026-01-02T03:04:05Z"), StepSeconds: 10, Locations: []api.LocationTraffic{{
-		ID: "westus2", Answers: []uint64{1, 0}, Requests: []uint64{2, 0}, Errors: []uint64{0, 0}, Latency: []*float64{ptr(3.5), nil},
+		ID: "westus2", Answers: []uint64{1, 0}, Requests: []uint64{2, 0}, Errors: []uint64{0, 0}, Latency: []*float64{new(3.5), nil},
 	}}}, nil
 }
 

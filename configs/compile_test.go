@@ -116,7 +116,7 @@ profiles:
 		t.Errorf("profile (-want +got):\n%s", diff)
 	}
 	europe, _ := geo.Region("northeurope")
-	if got, want := s.Places, []configs.Place{{Place: geo.Place{Name: "northeurope", Coordinates: &europe}}}; !cmp.Equal(got, want) {
+	if got, want := s.Places, []configs.Place{{Name: "northeurope", Coordinates: &europe}}; !cmp.Equal(got, want) {
 		t.Errorf("places: got %+v; want %+v", got, want)
 	}
 }

@@ -46,7 +46,7 @@ func (c *locationCompiler) compile() {
 		if id == "" {
 			continue
 		}
-		c.addPlace(Place{Place: geo.Place{Name: id}, Declared: true}, l.Name, p.Key("name"))
+		c.addPlace(Place{Name: id, Declared: true}, l.Name, p.Key("name"))
 		c.out.Regions = append(c.out.Regions, c.region(l, id, p))
 		if (l.Latitude == nil) != (l.Longitude == nil) && !c.r.HasError(p.Key("latitude")) && !c.r.HasError(p.Key("longitude")) {
 			c.r.Fail(p, "latitude and longitude must be set together")

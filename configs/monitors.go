@@ -146,7 +146,7 @@ func (c *monitorCompiler) probedEndpoint(id routing.ProfileID, j int, position r
 
 // monitor returns the endpoint's monitor, without a destination and a check.
 func (e *probedEndpoint) monitor() Monitor {
-	return Monitor{Target: healthprobe.Target{ID: e.id}, Profile: e.profileName, Endpoint: e.Name, Position: e.position, Location: e.Home()}
+	return Monitor{ID: e.id, Profile: e.profileName, Endpoint: e.Name, Position: e.position, Location: e.Home()}
 }
 
 // probesTargets reports whether an endpoint of the profile has a target that is probed.

@@ -9,7 +9,6 @@ import (
 	"meridian/configs/netparse"
 	"meridian/configs/yamldoc"
 	"meridian/routing"
-	"meridian/routing/geo"
 )
 
 // profileCompiler compiles the profiles of the document, and adds the generated ones.
@@ -278,7 +277,7 @@ func (c *profileCompiler) endpointLocation(d *EndpointDocument, out *routing.End
 		return
 	}
 	if _, known := c.locations.places[out.Location]; !known {
-		c.locations.addPlace(Place{Place: geo.Place{Name: out.Location}}, d.EndpointLocation, p)
+		c.locations.addPlace(Place{Name: out.Location}, d.EndpointLocation, p)
 	}
 }
 

@@ -130,7 +130,7 @@ func TestEveryAnswerIsSigned(t *testing.T) {
 	for wire := range w.view.tree.names {
 		name, _, _ := dns.UnpackDomainName([]byte(wire), 0)
 		for _, name := range []string{strings.ToUpper(name), "*x." + name} {
-			for _, rrtype := range strings.Fields("A AAAA HTTPS TXT MX NS DS ANY NSEC") {
+			for rrtype := range strings.FieldsSeq("A AAAA HTTPS TXT MX NS DS ANY NSEC") {
 				if m := w.ask(rrtype + " " + name); m.Rcode != dns.RcodeSuccess || len(m.Answer)+len(m.Ns) < 2 {
 					t.Fatalf("got %v, want a signed answer or denial", m)
 				}

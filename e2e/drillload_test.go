@@ -61,7 +61,7 @@ func groups() []string {
 // server, until stop.
 func startDrillClients(regions []*harness.Region) *drillClients {
 	w := &drillClients{
-		StickyClients: harness.StickyClients{Quit: make(chan struct{})}, regions: regions,
+		Quit: make(chan struct{}), regions: regions,
 		requests: map[*harness.Region][]observation{}, answers: map[*harness.Region][]observation{},
 	}
 	all := sources()

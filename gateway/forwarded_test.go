@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"fmt"
+	"maps"
 	"net/http"
 	"net/netip"
 	"net/url"
@@ -89,9 +90,7 @@ func TestForwardingHeaders(t *testing.T) {
 				t.Fatal(err)
 			}
 			req.Host = "api.contoso.com"
-			for k, v := range c.sent {
-				req.Header[k] = v
-			}
+			maps.Copy(req.Header, c.sent)
 			_, text := do(t, h1(t), req)
 			s := parseSeen(t, text)
 			got := fields{s.Header.Get("X-Forwarded-For"), s.Header.Get("X-Forwarded-Proto"), s.Header.Get("X-Forwarded-Host"), s.Header.Get("Forwarded"), s.Arrival.Client.Addr().String()}

@@ -104,14 +104,14 @@ func GeoChildren(c GeoCode) []GeoCode {
 		case World:
 			out = append(out, group.code)
 		case group.code:
-			for _, country := range strings.Fields(group.members) {
+			for country := range strings.FieldsSeq(group.members) {
 				out = append(out, GeoCode(country))
 			}
 		}
 	}
 	for _, country := range geoStates() {
 		if country.code == c {
-			for _, state := range strings.Fields(country.members) {
+			for state := range strings.FieldsSeq(country.members) {
 				out = append(out, c+"-"+GeoCode(state))
 			}
 		}

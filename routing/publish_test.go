@@ -3,6 +3,7 @@ package routing
 import (
 	"fmt"
 	"net/netip"
+	"slices"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -48,10 +49,8 @@ func (w *generator) testChanged(t *rapid.T, next, prev *Snapshot, q *Query) {
 	if prev == nil {
 		return
 	}
-	for _, id := range next.Changed(prev) {
-		if id == q.Profile {
-			return
-		}
+	if slices.Contains(next.Changed(prev), q.Profile) {
+		return
 	}
 	if d := cmp.Diff(outcomeOf(prev.Exact(), q), outcomeOf(next.Exact(), q)); d != "" {
 		t.Fatalf("%+v: answer differs, but Changed omits the profile: %s", *q, d)

@@ -127,8 +127,7 @@ func TestMutationOutcomeUnknown(t *testing.T) {
 	} {
 		s := serve(t, handle)
 		_, err := dial(t, s.URL).Thaw(t.Context(), api.ChangeOptions{})
-		var unknown *client.UnknownError
-		if !errors.As(err, &unknown) {
+		if _, ok := errors.AsType[*client.UnknownError](err); !ok {
 			t.Errorf("%s: got %v, want an *UnknownError", name, err)
 		}
 	}

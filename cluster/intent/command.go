@@ -72,7 +72,7 @@ func (c Command) checkText() error {
 // value converts the command to an override in layer l.
 func (c Command) value(l Layer) Value {
 	return Value{
-		Key: Key{Object: c.Object, Property: c.Property, Layer: l}, Clear: c.Reset, Text: c.Text, For: c.For,
+		Object: c.Object, Property: c.Property, Layer: l, Clear: c.Reset, Text: c.Text, For: c.For,
 		By: c.By, Reason: c.Reason, Bypass: c.Bypass, Detail: c.Detail,
 	}
 }

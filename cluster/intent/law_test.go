@@ -12,7 +12,7 @@ import (
 // drawAny generates a value with an arbitrary, possibly dishonest version vector.
 func drawAny(t *rapid.T) Held {
 	text := rapid.SampledFrom([]string{"true", "false", ""}).Draw(t, "text")
-	v := Value{Key: Key{Object: "location/a", Property: DisableGateway, Layer: Standing}, Text: text, Clear: text == "", Seen: Seen{}}
+	v := Value{Object: "location/a", Property: DisableGateway, Layer: Standing, Text: text, Clear: text == "", Seen: Seen{}}
 	v.ID = ID{Time: Time(rapid.Uint64Range(1, 4).Draw(t, "time")), Node: nodeID(rapid.IntRange(1, 3).Draw(t, "node"))}
 	for n := range 3 {
 		if seen := rapid.Uint64Range(0, 4).Draw(t, "seen"); seen > 0 {

@@ -41,7 +41,7 @@ func WithLinkedShares(values []Held) []Held {
 			continue
 		}
 		share := Value{
-			Key: Key{Object: h.Object, Property: link.Property, Layer: Standing}, ID: h.ID, Seen: link.Seen,
+			Object: h.Object, Property: link.Property, Layer: Standing, ID: h.ID, Seen: link.Seen,
 			Text: link.Text, By: h.By, Reason: h.Reason, Detail: link.Ramp.Detail(),
 		}
 		arrived := func(o Held) bool { return o.Key == share.Key && (o.ID == share.ID || o.Displaces(share)) }

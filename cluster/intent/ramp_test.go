@@ -29,7 +29,7 @@ func TestRampAdvances(t *testing.T) {
 		in, target := startedRamp()
 		in.Values[0].Age = tc.age
 		if tc.frozen > 0 {
-			in.Values = append(in.Values, Held{Value: Value{Key: Key{Object: ServiceObject, Property: Frozen}, Text: "true"}, Age: tc.frozen})
+			in.Values = append(in.Values, Held{Object: ServiceObject, Property: Frozen, Text: "true", Age: tc.frozen})
 		}
 		if o := Fold(in); o.At(target).Text != tc.want || o.Next != tc.next {
 			t.Errorf("%+v: got %s, next step in %v", tc, o.At(target).Text, o.Next)

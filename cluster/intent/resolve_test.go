@@ -9,7 +9,7 @@ import (
 
 // writtenValue returns a value that a node wrote at the given time, after seeing the given values.
 func writtenValue(node int, at Time, text string, seen ...Held) Held {
-	h := Held{Value: Value{Key: Key{"location/a", DisableGateway, Standing}, ID: ID{at, nodeID(node)}, Text: text, Clear: text == "", Seen: seenOf(seen)}}
+	h := Held{Key: Key{"location/a", DisableGateway, Standing}, ID: ID{at, nodeID(node)}, Text: text, Clear: text == "", Seen: seenOf(seen)}
 	return h
 }
 

@@ -16,7 +16,7 @@ import (
 // timedValue returns a value with all fields set.
 func timedValue() Value {
 	return Value{
-		Key:    Key{Object: "location/westus2", Property: DisableGateway, Layer: Timed},
+		Object: "location/westus2", Property: DisableGateway, Layer: Timed,
 		ID:     ID{Time: TimeOf(epoch()) + 3, Node: nodeID(1)},
 		Seen:   Seen{nodeID(1): TimeOf(epoch()), nodeID(2): TimeOf(epoch()) + 1<<40},
 		Text:   "true",
@@ -30,8 +30,8 @@ func timedValue() Value {
 
 func TestEncodeDecode(t *testing.T) {
 	full := timedValue()
-	cleared := Value{Key: Key{Object: ServiceObject, Property: Frozen, Layer: Drill}, ID: ID{1, nodeID(9)}, Clear: true}
-	newer := Value{Key: Key{Object: "backend/x", Property: "tripped"}, ID: ID{1, nodeID(9)}, Text: "whatever it is"}
+	cleared := Value{Object: ServiceObject, Property: Frozen, Layer: Drill, ID: ID{1, nodeID(9)}, Clear: true}
+	newer := Value{Object: "backend/x", Property: "tripped", ID: ID{1, nodeID(9)}, Text: "whatever it is"}
 	for _, want := range []Value{full, cleared, newer} {
 		data, err := want.Encode()
 		if err != nil {

@@ -88,7 +88,7 @@ func TestAuditList(t *testing.T) {
 func TestClusterAudit(t *testing.T) {
 	own := api.Audit{Entries: []api.AuditEntry{{Reason: "own entry"}}}
 	server := fakeNode(t, map[string]any{"GET /v1/audit": own, "GET /v1/cluster/audit": api.ClusterAudit{
-		Entries: []api.ClusterAuditEntry{{AuditEntry: api.AuditEntry{Seq: 3, Reason: "merged entry"}, Conflict: true}},
+		Entries: []api.ClusterAuditEntry{{Seq: 3, Reason: "merged entry", Conflict: true}},
 	}})
 	for _, tt := range []struct {
 		args string
@@ -115,7 +115,7 @@ func TestClusterAudit(t *testing.T) {
 func TestClusterAuditFailsIfNotVerified(t *testing.T) {
 	chains := []api.AuditChain{{Verified: true}, {Fault: &api.AuditChainFault{Seq: 2, What: "edited"}}}
 	server := fakeNode(t, map[string]any{"GET /v1/cluster/audit": api.ClusterAudit{
-		Entries: []api.ClusterAuditEntry{{AuditEntry: api.AuditEntry{Reason: "merged entry"}}},
+		Entries: []api.ClusterAuditEntry{{Reason: "merged entry"}},
 		Nodes:   []api.AuditNode{{Name: "a-1", Chains: chains[:1]}, {Name: "b-1", Chains: chains}},
 	}})
 	for _, args := range []string{"", "--all -o json", "--all -o tsv"} {

@@ -220,7 +220,7 @@ func apiImportSummary(r *importing.Result) (string, map[string]any) {
 }
 
 func newImportOpenAPI(a *globalFlags) *cobra.Command {
-	o := azure.OpenAPIOptions{Options: azure.Options{FromYAML: yamldoc.FormatJSON, Check: configs.JudgeImport(configs.Options{})}}
+	o := azure.OpenAPIOptions{FromYAML: yamldoc.FormatJSON, Check: configs.JudgeImport(configs.Options{})}
 	cmd := command("openapi FILE")
 	const advice = "The gateway does not authenticate requests to this API until you configure that."
 	importer{advice: advice, zone: &o.Zone, summary: openAPIImportSummary, convert: func(files []string) (*importing.Result, error) {

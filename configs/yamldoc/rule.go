@@ -149,8 +149,7 @@ type Spec struct {
 // the keys that are not supported yet, and its removed tag those that no longer exist.
 func SpecOf(t reflect.Type) *Spec {
 	s := &Spec{}
-	for i := range t.NumField() {
-		f := t.Field(i)
+	for f := range t.Fields() {
 		if f.Name == "_" {
 			s.later = strings.Split(f.Tag.Get("later"), ",")
 			s.removed = strings.Split(f.Tag.Get("removed"), ",")

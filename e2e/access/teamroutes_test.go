@@ -222,7 +222,7 @@ func checkEveryRoute(t *testing.T, caller string) {
 	}
 	r.Event(t, "target_down")
 	state := func() (out []string) {
-		for _, path := range strings.Fields("plan/document secrets tokens records subscriptions freeze sessions") {
+		for path := range strings.FieldsSeq("plan/document secrets tokens records subscriptions freeze sessions") {
 			out = append(out, asRoot("GET", "/v1/"+path, ""))
 		}
 		changes, err := r.API.Changes(t.Context(), 1000)

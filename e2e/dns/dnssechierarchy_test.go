@@ -56,7 +56,7 @@ func newSignedHierarchy(t *testing.T, ttl int) *signedHierarchy {
 		addresses = append(addresses, v4(fmt.Sprint(n))+"/32", v6(fmt.Sprint(n))+"/128")
 	}
 	w := &signedHierarchy{
-		dnsHierarchy: dnsHierarchy{ns: hosttest.NewNamespace(t, addresses...), dir: hosttest.Folder(t)}, ttl: ttl,
+		ns: hosttest.NewNamespace(t, addresses...), dir: hosttest.Folder(t), ttl: ttl,
 	}
 	w.startSignedParents(t)
 	w.unbound(t, upstream{number: atResolver}, "iterator", "")

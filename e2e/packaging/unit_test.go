@@ -132,7 +132,7 @@ func privileges(t *testing.T, dropIns ...string) []string {
 		list := ""
 		for _, rest := range assignments { // systemd merges them
 			line, _, _ := strings.Cut(rest, "\n")
-			for _, word := range strings.Fields(line) {
+			for word := range strings.FieldsSeq(line) {
 				list += ",+" + strings.ReplaceAll(strings.TrimPrefix(strings.ToLower(word), prefix), "-", "_")
 			}
 		}

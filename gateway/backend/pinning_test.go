@@ -147,7 +147,7 @@ func relayTo(t *testing.T, addrs ...string) string {
 		nodes[addr] = peerlink.NewTransport(func(context.Context) (net.Conn, error) { return net.Dial("tcp", addr) })
 		t.Cleanup(nodes[addr].CloseIdleConnections)
 	}
-	route := fixedRoute{Decision: disposition.Decision{Action: disposition.Relay}, Location: "b", Nodes: addrs}
+	route := fixedRoute{Action: disposition.Relay, Location: "b", Nodes: addrs}
 	return startGateway(t, gateway.Options{Node: "near", Local: &trip{}, Peers: nodes, Router: route})
 }
 

@@ -509,8 +509,7 @@ func TestAt(t *testing.T) {
 	}
 	b.SetOverrides(map[string]backend.Override{"api": {Disabled: true}})
 	_, err := ask(t, set.At(at(t, s.URL+"/api")), &backend.Call{})
-	var open *backend.OpenError
-	if !errors.As(err, &open) {
+	if _, ok := errors.AsType[*backend.OpenError](err); !ok {
 		t.Errorf("a disabled backend's URL: got %v, want an OpenError", err)
 	}
 	for _, bad := range []string{"ftp://x", "http://", "http://x:0", "http://name.example"} {

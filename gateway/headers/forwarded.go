@@ -83,8 +83,8 @@ func ParseProxyChain(
 // returns the number of elements after the client's. If it meets an element that is not
 // an address, the hop that added that element counts as the client.
 func (o *ProxyChain) findClient(elements []string, trusted []netip.Prefix, hop func(string) (netip.Addr, bool)) (skipped int) {
-	for i := len(elements) - 1; i >= 0; i-- {
-		addr, ok := hop(elements[i])
+	for _, element := range slices.Backward(elements) {
+		addr, ok := hop(element)
 		if !ok {
 			return max(0, skipped-1)
 		}

@@ -41,7 +41,7 @@ type connection struct {
 // serve handles a new connection. If another node relayed it, relayed holds what that
 // node has learned about the client. Otherwise relayed is nil.
 func (p *Proxy) serve(client net.Conn, l *listener, relayed *backend.Client) {
-	c := &connection{flow: flow{listener: l, opened: time.Now()}, proxy: p, client: client}
+	c := &connection{listener: l, opened: time.Now(), proxy: p, client: client}
 	c.owner = c
 	if relayed == nil {
 		c.accepted = client

@@ -20,7 +20,7 @@ func TestSweep(t *testing.T) {
 	t.Parallel()
 	const period = 6 * time.Second
 	begin := time.Unix(1e9, 0)
-	l := &listener{Listener: Listener{Idle: time.Minute, Drain: 10 * time.Minute}, flowTable: newFlowTable(10)}
+	l := &listener{Idle: time.Minute, Drain: 10 * time.Minute, flowTable: newFlowTable(10)}
 	enter := func(opened time.Time, share float64) (*flow, *noting) {
 		w := &noting{}
 		f := &flow{listener: l, owner: w, opened: opened}
@@ -51,7 +51,7 @@ func TestSweep(t *testing.T) {
 		t.Errorf("got %q and %q after a minute, want idle for the one on which nothing moved", idle.ended, busyOwner.ended)
 	}
 
-	off = locationState{State: State{Off: true}, changed: begin.Add(2 * time.Minute), spread: 10 * time.Second}
+	off = locationState{Off: true, changed: begin.Add(2 * time.Minute), spread: 10 * time.Second}
 	_, later := enter(begin.Add(3*time.Minute), 0)
 	l.Idle = 0
 	at(12*time.Minute + 4*time.Second)

@@ -125,7 +125,7 @@ func (u *udpPort) newSession(from udp.Peer) *session {
 	if u.frontend == nil {
 		return nil
 	}
-	s := &session{flow: flow{listener: u.frontend.listener.Load(), opened: time.Now()}, port: u, peer: from}
+	s := &session{listener: u.frontend.listener.Load(), opened: time.Now(), port: u, peer: from}
 	s.owner = s
 	if !s.listener.add(&s.flow) {
 		return nil

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"meridian/gateway/policy"
-	"meridian/gateway/policy/expr"
 	"meridian/gateway/policy/subscription"
 )
 
@@ -31,7 +30,7 @@ func keyedStage(t *testing.T) *stage {
 		return tree
 	}
 	product := func(name string, required bool, more string) *Product {
-		return &Product{Product: expr.Product{ID: name, SubscriptionRequired: required}, Policies: tree(policy.ScopeProduct, "@(context.Product.Id)", more)}
+		return &Product{ID: name, SubscriptionRequired: required, Policies: tree(policy.ScopeProduct, "@(context.Product.Id)", more)}
 	}
 	gold := product("Gold", true, `<cors><allowed-origins><origin>*</origin></allowed-origins></cors>`)
 	trial := product("trial", true, `<rate-limit calls="2" renewal-period="300" />`)
@@ -185,7 +184,7 @@ func TestBackendGetsNoKey(t *testing.T) {
 		s.backend("echo", func(w http.ResponseWriter, r *http.Request) {
 			fmt.Fprintf(w, "%s %s,%s", r.URL.RawQuery, r.Header.Get(keyHeader), r.Header.Get("Seen"))
 		}, nil)
-		s.config.APIs = []API{{Name: "a", Backend: "echo", Access: Access{SubscriptionRequired: true}}}
+		s.config.APIs = []API{{Name: "a", Backend: "echo", SubscriptionRequired: true}}
 		if inbound != "" {
 			s.config.APIs[0].Program = program(t, "<inbound>"+inbound+"</inbound>")
 		}

@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -23,9 +24,7 @@ func cachedAPI(t *testing.T, inbound, outbound string) *stage {
 	var calls atomic.Int32
 	s.backend("b", func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Cache-Control", "public, max-age=3600")
-		for name, values := range r.URL.Query() {
-			w.Header()[name] = values
-		}
+		maps.Copy(w.Header(), r.URL.Query())
 		if r.URL.Query().Has("missing") {
 			w.WriteHeader(http.StatusNotFound)
 		}

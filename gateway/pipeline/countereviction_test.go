@@ -34,7 +34,7 @@ func TestOnlySubscriptionCountersSurviveFlood(t *testing.T) {
 	// Every limit allows two requests. want holds the status of the third, by path.
 	want := map[string]int{"/plain?subscription-key=t1+key1": http.StatusTooManyRequests}
 	add := func(name string, p *policy.Program, status int) {
-		s.config.APIs = append(s.config.APIs, API{Name: name, Path: "/" + name, Backend: "model", Program: p, Access: Access{SubscriptionRequired: true}})
+		s.config.APIs = append(s.config.APIs, API{Name: name, Path: "/" + name, Backend: "model", Program: p, SubscriptionRequired: true})
 		want["/"+name+"?subscription-key=all+key1"] = status
 	}
 	for _, by := range []string{policy.BySubscription, policy.ByAPI} {

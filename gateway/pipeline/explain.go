@@ -63,7 +63,7 @@ func (p *Pipeline) Explain(ctx context.Context, r *http.Request, a Arrival) Expl
 		return explainRefusal(Explanation{}, refusePlanless())
 	}
 	urlpath.Preserve(r.URL)
-	e := explaining{exchange: exchange{p: p, g: g, in: r.WithContext(ctx)}, arrival: a, now: p.o.Now()}
+	e := explaining{p: p, g: g, in: r.WithContext(ctx), arrival: a, now: p.o.Now()}
 	e.out.Version = g.number
 	return e.explain()
 }

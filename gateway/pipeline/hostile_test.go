@@ -248,8 +248,7 @@ func TestHostileHTTP2Backend(t *testing.T) {
 					status, got = resp.StatusCode, fmt.Sprint(resp.Header, resp.Trailer, string(body), failed)
 				} else {
 					got = err.Error()
-					var no record.Refusal
-					if errors.As(err, &no) {
+					if no, ok := errors.AsType[record.Refusal](err); ok {
 						status, _, _, _, _ = no.Refusal()
 					}
 				}

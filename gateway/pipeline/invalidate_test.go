@@ -21,7 +21,7 @@ func testInvalidate(t *testing.T, caching *policy.Program) {
 	var calls atomic.Int32
 	s.backend("items", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, calls.Add(1)) }, nil)
 	s.config.APIs = append(s.config.APIs, API{
-		Name: "items", Path: "/items", Backend: "items", Access: Access{SubscriptionRequired: true},
+		Name: "items", Path: "/items", Backend: "items", SubscriptionRequired: true,
 		Program: caching,
 	})
 	s.apply()

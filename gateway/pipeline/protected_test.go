@@ -55,7 +55,7 @@ func BenchmarkProtected(b *testing.B) {
 	to := &url.URL{Scheme: "http", Host: "127.0.0.1:1"}
 	apis := []API{
 		{Name: "plain", Path: "/plain", URL: to},
-		{Name: "protected", Path: "/protected", URL: to, Program: policy.Link(tree), Access: Access{SubscriptionRequired: true}},
+		{Name: "protected", Path: "/protected", URL: to, Program: policy.Link(tree), SubscriptionRequired: true},
 	}
 	if err := p.Apply(Config{APIs: apis}); err != nil || len(problems) > 0 {
 		b.Fatal(err, problems)

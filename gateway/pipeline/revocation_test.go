@@ -53,7 +53,7 @@ func TestStreamsFollowProductChanges(t *testing.T) {
 		want bool
 	}{
 		"unchanged":                {s.config.APIs, true},
-		"removed from the product": {[]API{{Name: "plain", Backend: "b", Access: Access{SubscriptionRequired: true}}}, false},
+		"removed from the product": {[]API{{Name: "plain", Backend: "b", SubscriptionRequired: true}}, false},
 		"opened to everyone":       {[]API{{Name: "plain", Backend: "b"}}, true},
 		"deleted":                  {nil, true},
 	} {

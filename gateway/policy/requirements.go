@@ -20,7 +20,7 @@ type Requirements struct {
 // Requirements follows every path through the policies, as described at Destinations.
 func (p *Program) Requirements(s expr.Static) Requirements {
 	if p.Plain() {
-		return Requirements{Destinations: Destinations{Default: true}}
+		return Requirements{Default: true}
 	}
 	a := &analysis{p: p, static: s}
 	state := a.steps(p.switches, &flowState{to: Destinations{Default: true}, variables: map[string]*expr.Value{}})

@@ -31,7 +31,7 @@ func TestTunnelEviction(t *testing.T) {
 		client, clientSide := net.Pipe()
 		backendSide, _ := net.Pipe()
 		from := time.Now().Add(time.Minute)
-		open := &tunnel{Options: Options{Client: clientSide, Backend: evictingBackend{backendSide, from}}}
+		open := &tunnel{Client: clientSide, Backend: evictingBackend{backendSide, from}}
 		open.down = direction{to: clientSide, framed: true}
 		open.up = direction{to: backendSide, framed: true, masked: true}
 		var set Set

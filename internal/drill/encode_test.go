@@ -21,7 +21,7 @@ func TestStoredReportReadsTheSame(t *testing.T) {
 func TestLargeReportIsAbridged(t *testing.T) {
 	r := scenarios(t)["loss"]
 	for range maxEvents {
-		r.Events = append(r.Events, Event{Mark: Mark{Kind: SignalRed, Text: strings.Repeat("<", maxText)}})
+		r.Events = append(r.Events, Event{Kind: SignalRed, Text: strings.Repeat("<", maxText)})
 	}
 	data, err := r.Encode()
 	if err != nil {

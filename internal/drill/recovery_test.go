@@ -273,8 +273,8 @@ func TestResultsAreBoundedAndSurviveRestart(t *testing.T) {
 }
 
 func TestIncidentBeginsWithDrill(t *testing.T) {
-	started := Event{Mark: Mark{At: 1000, Kind: catalogue.DrillStarted, Location: "west", Text: "outage drill of west"}}
-	ended := Event{Mark: Mark{At: 1500, Kind: catalogue.DrillEnded, Location: "west"}}
+	started := Event{At: 1000, Kind: catalogue.DrillStarted, Location: "west", Text: "outage drill of west"}
+	ended := Event{At: 1500, Kind: catalogue.DrillEnded, Location: "west"}
 	for want, events := range map[Stamp][]Event{1000: {started}, 2000: {started, ended}} {
 		in := Incident{Period: Period{2000, 9000}, Began: Moment{At: 2000}, Locations: []routing.LocationName{"west"}}
 		if in.beginWithDrill(events); in.Began.At != want {
@@ -285,7 +285,7 @@ func TestIncidentBeginsWithDrill(t *testing.T) {
 
 func TestStandbyCheck(t *testing.T) {
 	for _, c := range []struct{ down, force, refused bool }{{true, false, true}, {true, true, false}, {}} {
-		p := prechecker{PrecheckInput: PrecheckInput{Spec: Spec{Force: c.force}, Standbys: []StandbyFault{{Down: c.down}}}}
+		p := prechecker{Spec: Spec{Force: c.force}, Standbys: []StandbyFault{{Down: c.down}}}
 		p.standbys()
 		if _, refused := Refusal(p.findings); refused != c.refused || len(p.findings) != 1 {
 			t.Errorf("%+v: got %+v", c, p.findings)

@@ -128,8 +128,8 @@ func scenarios(t testing.TB) map[string]*Report {
 	aborted := scenario(t, Drain, func(s *Spec) { s.Schedule = "weekly" })
 	aborted.Nodes[0].Marks = append(aborted.Nodes[0].Marks, Mark{At: simStamp(90_000), Kind: Over, Cause: Aborted, By: SignalBy("errors"), Text: "rate(errors) is 0.02, expected <= 0.01"})
 	return map[string]*Report{
-		"drain":   NewReport(scenario(t, Drain, func(s *Spec) { s.Hypothesis.MaxShiftSeconds = ptr(30.0) })),
-		"loss":    NewReport(scenario(t, Loss, func(s *Spec) { s.Hypothesis.MaxErrors = ptr(uint64(100)); s.Signals = Signals{} })),
+		"drain":   NewReport(scenario(t, Drain, func(s *Spec) { s.Hypothesis.MaxShiftSeconds = new(30.0) })),
+		"loss":    NewReport(scenario(t, Loss, func(s *Spec) { s.Hypothesis.MaxErrors = new(uint64(100)); s.Signals = Signals{} })),
 		"aborted": NewReport(aborted),
 		"nothing": NewReport(running),
 	}
@@ -201,23 +201,23 @@ func TestClauseResults(t *testing.T) {
 		why  string
 	}{
 		{"none", Drain, Hypothesis{}, nil, NoHypothesis, ""},
-		{"rate too high", Drain, Hypothesis{MaxErrorRate: ptr(.001)}, nil, NotMet, ""},
-		{"rate", Drain, Hypothesis{MaxErrorRate: ptr(.01)}, nil, Met, ""},
-		{"failover is not ready", Drain, Hypothesis{MaxErrorRate: ptr(.01)}, func(tl *Timeline) { tl.Spec.Obstacle = "paused" }, NotMet, ""},
-		{"errors", Loss, Hypothesis{MaxErrors: ptr(uint64(795))}, nil, NotMet, ""},
-		{"errors, just", Loss, Hypothesis{MaxErrors: ptr(uint64(796))}, nil, Met, ""},
-		{"shift", Drain, Hypothesis{MaxShiftSeconds: ptr(10.0)}, nil, NotMet, ""},
-		{"shift beyond all buckets", Drain, Hypothesis{MaxShiftSeconds: ptr(60.0)}, nil, NotMeasurable, "the limit and the measured value are in the same histogram bucket"},
-		{"p99", Drain, Hypothesis{MaxP99Millis: ptr(500.0)}, nil, Met, ""},
-		{"p99 inside of a bucket", Drain, Hypothesis{MaxP99Millis: ptr(300.0)}, nil, NotMeasurable, "the limit and the measured value are in the same histogram bucket"},
-		{"p99 too high", Drain, Hypothesis{MaxP99Millis: ptr(200.0)}, nil, NotMet, ""},
-		{"one is not met", Drain, Hypothesis{MaxP99Millis: ptr(200.0), MaxErrorRate: ptr(1.0), MaxShiftSeconds: ptr(60.0)}, nil, NotMet, ""},
-		{"nobody measured", Drain, Hypothesis{MaxErrors: ptr(uint64(0))}, func(tl *Timeline) { tl.Nodes = nil }, NotMeasurable, "no requests arrived during the drill"},
-		{"no gateway there", Drain, Hypothesis{MaxShiftSeconds: ptr(60.0)}, func(tl *Timeline) { tl.Nodes = tl.Nodes[:1] }, NotMeasurable, "no gateway in the location supplied a log"},
-		{"aborted, within limits", Drain, Hypothesis{MaxErrorRate: ptr(1.0)}, func(tl *Timeline) {
+		{"rate too high", Drain, Hypothesis{MaxErrorRate: new(.001)}, nil, NotMet, ""},
+		{"rate", Drain, Hypothesis{MaxErrorRate: new(.01)}, nil, Met, ""},
+		{"failover is not ready", Drain, Hypothesis{MaxErrorRate: new(.01)}, func(tl *Timeline) { tl.Spec.Obstacle = "paused" }, NotMet, ""},
+		{"errors", Loss, Hypothesis{MaxErrors: new(uint64(795))}, nil, NotMet, ""},
+		{"errors, just", Loss, Hypothesis{MaxErrors: new(uint64(796))}, nil, Met, ""},
+		{"shift", Drain, Hypothesis{MaxShiftSeconds: new(10.0)}, nil, NotMet, ""},
+		{"shift beyond all buckets", Drain, Hypothesis{MaxShiftSeconds: new(60.0)}, nil, NotMeasurable, "the limit and the measured value are in the same histogram bucket"},
+		{"p99", Drain, Hypothesis{MaxP99Millis: new(500.0)}, nil, Met, ""},
+		{"p99 inside of a bucket", Drain, Hypothesis{MaxP99Millis: new(300.0)}, nil, NotMeasurable, "the limit and the measured value are in the same histogram bucket"},
+		{"p99 too high", Drain, Hypothesis{MaxP99Millis: new(200.0)}, nil, NotMet, ""},
+		{"one is not met", Drain, Hypothesis{MaxP99Millis: new(200.0), MaxErrorRate: new(1.0), MaxShiftSeconds: new(60.0)}, nil, NotMet, ""},
+		{"nobody measured", Drain, Hypothesis{MaxErrors: new(uint64(0))}, func(tl *Timeline) { tl.Nodes = nil }, NotMeasurable, "no requests arrived during the drill"},
+		{"no gateway there", Drain, Hypothesis{MaxShiftSeconds: new(60.0)}, func(tl *Timeline) { tl.Nodes = tl.Nodes[:1] }, NotMeasurable, "no gateway in the location supplied a log"},
+		{"aborted, within limits", Drain, Hypothesis{MaxErrorRate: new(1.0)}, func(tl *Timeline) {
 			tl.Nodes[0].Marks = append(tl.Nodes[0].Marks, Mark{At: simStamp(90_000), Kind: Over, Cause: Yielded})
 		}, NotMeasurable, "within the limit so far, but the drill has not run for its full duration: yielded"},
-		{"aborted, over the limit", Drain, Hypothesis{MaxErrorRate: ptr(.001)}, func(tl *Timeline) {
+		{"aborted, over the limit", Drain, Hypothesis{MaxErrorRate: new(.001)}, func(tl *Timeline) {
 			tl.Nodes[0].Marks = append(tl.Nodes[0].Marks, Mark{At: simStamp(90_000), Kind: Over, Cause: Yielded})
 		}, NotMet, ""},
 	} {

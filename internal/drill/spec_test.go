@@ -9,12 +9,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-func ptr[T any](v T) *T { return &v }
-
 func exampleSpec() Spec {
 	return Spec{
 		ID: "west-2026-03", Location: "westus2", Mode: Drain, For: 10 * time.Minute, Reason: "quarterly drill", By: "ops",
-		Hypothesis: Hypothesis{MaxErrorRate: ptr(0.001), MaxErrors: ptr(uint64(10)), MaxShiftSeconds: ptr(60.0), MaxP99Millis: ptr(500.0)},
+		Hypothesis: Hypothesis{MaxErrorRate: new(0.001), MaxErrors: new(uint64(10)), MaxShiftSeconds: new(60.0), MaxP99Millis: new(500.0)},
 		Signals: Signals{
 			Block: []Signal{{Name: "change-freeze", URL: "https://ops.example.com/ok", Status: 204}},
 			Abort: []Signal{{Name: "errors", Metric: "rate(errors)", Op: "<=", Threshold: 0.01, Every: time.Second, Failures: 2}},
@@ -51,7 +49,7 @@ func TestSpecNamesEveryProblem(t *testing.T) {
 		{"reason of two lines", func(s *Spec) { s.Reason = "a\nb" }, []string{"reason: \"a\\nb\" must not contain control characters"}},
 		{"reason that turns the line round", func(s *Spec) { s.Reason = "a\u202eb" }, []string{"reason:"}},
 		{"reason is long", func(s *Spec) { s.Reason = strings.Repeat("x", 1025) }, []string{"reason: is 1025 bytes long, but must be at most 1024"}},
-		{"rate", func(s *Spec) { s.Hypothesis.MaxErrorRate = ptr(2.0) }, []string{"hypothesis.maxErrorRate: 2 must be between 0 and 1"}},
+		{"rate", func(s *Spec) { s.Hypothesis.MaxErrorRate = new(2.0) }, []string{"hypothesis.maxErrorRate: 2 must be between 0 and 1"}},
 		{"neither url nor metric", func(s *Spec) { s.Signals.Abort = []Signal{{Name: "x"}} }, []string{"signals.abort[0]: exactly one of url and metric"}},
 		{"password", func(s *Spec) { s.Signals.Block[0].URL = "http://a:b@c/" }, []string{"signals.block[0].url:"}},
 		{"file", func(s *Spec) { s.Signals.Block[0].URL = "file:///etc/passwd" }, []string{"signals.block[0].url:"}},

@@ -163,7 +163,7 @@ func (p Pod) login() (*Login, error) {
 	l, err := newLogin(&rest.Config{
 		Host:            "https://" + net.JoinHostPort(p.Host, p.Port),
 		BearerTokenFile: filepath.Join(p.Account, "token"),
-		TLSClientConfig: rest.TLSClientConfig{CAFile: filepath.Join(p.Account, "ca.crt")},
+		CAFile:          filepath.Join(p.Account, "ca.crt"),
 	}, strings.TrimSpace(string(namespace)))
 	if err != nil {
 		return nil, fmt.Errorf("reading the pod's service account: %w", err)

@@ -40,5 +40,5 @@ profiles:
 // SteeringStop returns an override that stops the automatic steering of an object.
 func SteeringStop(o intent.Object) intent.Held {
 	key := intent.Key{Object: o, Property: intent.SteeringStopped}
-	return intent.Held{Value: intent.Value{Key: key, ID: intent.ID{Time: 1}, Text: "true", By: "token:alice", Reason: "harmful"}}
+	return intent.Held{Key: key, ID: intent.ID{Time: 1}, Text: "true", By: "token:alice", Reason: "harmful"}
 }

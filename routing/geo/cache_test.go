@@ -21,7 +21,7 @@ func testCache(t testing.TB) *cache {
 
 func loadSlot(t testing.TB, path string, from source, c *cache) slot {
 	t.Helper()
-	s, changed, err := slot{Database: Database{Path: path}, from: from}.load(c)
+	s, changed, err := slot{Path: path, from: from}.load(c)
 	if err != nil || !changed {
 		t.Fatalf("loading %s: got changed %v, error %v", path, changed, err)
 	}

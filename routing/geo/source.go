@@ -101,7 +101,7 @@ func Open(o Options) (*Source, error) {
 	s.cache = cache{o.CacheDir, o.CacheReadOnly, s.log}
 	var slots []slot
 	for _, path := range o.Databases {
-		slots = append(slots, slot{Database: Database{Path: filepath.Clean(path)}, from: source(len(s.names))})
+		slots = append(slots, slot{Path: filepath.Clean(path), from: source(len(s.names))})
 		s.names = append(s.names, filepath.Base(path))
 	}
 	s.names = append(s.names, sourceOverrides)

@@ -19,7 +19,7 @@ const (
 // specialPrefixes parses a list of prefixes separated by white space.
 func specialPrefixes(list string) []netip.Prefix {
 	var out []netip.Prefix
-	for _, s := range strings.Fields(list) {
+	for s := range strings.FieldsSeq(list) {
 		out = append(out, netip.MustParsePrefix(s))
 	}
 	return out

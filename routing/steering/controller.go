@@ -112,7 +112,7 @@ func (s *service) restore(now time.Time, at routing.LocationName, m Move, slowAf
 
 func (c *Controller) service(name routing.ProfileName, now time.Time) *service {
 	if c.services[name] == nil {
-		c.services[name] = &service{Service: Service{Name: name}, sites: map[routing.LocationName]*site{}, used: now}
+		c.services[name] = &service{Name: name, sites: map[routing.LocationName]*site{}, used: now}
 	}
 	return c.services[name]
 }

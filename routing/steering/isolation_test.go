@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"meridian/routing"
-	"meridian/routing/outlier"
 )
 
 func TestIsolatedLocationFailsOpen(t *testing.T) {
@@ -38,7 +37,7 @@ func TestBypassedLocationIsReportedButNotAvoided(t *testing.T) {
 	l.run(20)
 	l.Services[0].Bypassed = names{"a"}
 	l.run(1)
-	if got, want := l.move("www", "a"), (Move{State: outlier.State{Failing: true}}); got != want {
+	if got, want := l.move("www", "a"), (Move{Failing: true}); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 }

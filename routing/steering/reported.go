@@ -42,7 +42,7 @@ func (s *service) followReports(in *Input, elapsed time.Duration) {
 		}
 		if s.site(at); r.Errors != nil {
 			served := outlier.Reported(rate*elapsed.Seconds(), min(*r.Errors, 1))
-			seen = append(seen, outlier.Observation{Name: string(at), Samples: outlier.Samples{Served: served}})
+			seen = append(seen, outlier.Observation{Name: string(at), Served: served})
 		} else if in.Frozen {
 			seen = append(seen, outlier.Observation{Name: string(at)})
 		}

@@ -48,7 +48,7 @@ func WithDevice(ctx context.Context, c *client.Client, say func(string)) (api.Lo
 
 // WithBrowser opens the provider's page, and waits for its redirect to a port on this machine.
 func WithBrowser(ctx context.Context, c *client.Client, say func(string), port uint16) (api.Login, error) {
-	grant := api.LoginGrant{LoginRequest: api.LoginRequest{RedirectURI: fmt.Sprintf("http://localhost:%d/callback", port)}}
+	grant := api.LoginGrant{RedirectURI: fmt.Sprintf("http://localhost:%d/callback", port)}
 	prompt, err := c.BeginLogin(ctx, grant.LoginRequest)
 	if err != nil {
 		return api.Login{}, err

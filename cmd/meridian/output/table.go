@@ -80,7 +80,7 @@ func wrap(text string, width int) []string {
 		return []string{text}
 	}
 	var out []string
-	for _, word := range strings.Split(text, " ") {
+	for word := range strings.SplitSeq(text, " ") {
 		if last := len(out) - 1; last >= 0 && yamldoc.Columns(out[last])+1+yamldoc.Columns(word) <= width {
 			out[last] += " " + word
 			continue

@@ -90,7 +90,7 @@ func (m *modelNode) templateData(x *Addition) addedNodeData {
 		return err == nil && a.Addr().IsLoopback() && a.Port() != 53
 	})
 	stem := func(file string) string { return strings.TrimSuffix(file, filepath.Ext(file)) }
-	d := addedNodeData{nodeFileData: nodeFileData{Installation: s}, Clustered: true, DashboardCertificate: stem(m.keys.Admin.TLS.Certificate)}
+	d := addedNodeData{Installation: s, Clustered: true, DashboardCertificate: stem(m.keys.Admin.TLS.Certificate)}
 	s.TLS = tlsNone
 	for _, listener := range m.keys.Gateway.Listen {
 		if listener.TLS {

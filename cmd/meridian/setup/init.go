@@ -202,8 +202,7 @@ func checkFiles(w io.Writer, dir string, names []string) (delegation []string, e
 	reported := map[string]bool{}
 	for _, name := range names {
 		r, err := node.Check(filepath.Join(dir, name))
-		var problems yamldoc.Problems
-		if errors.As(err, &problems) {
+		if problems, ok := errors.AsType[yamldoc.Problems](err); ok {
 			return nil, relativeTo(dir, problems)
 		}
 		if err != nil {

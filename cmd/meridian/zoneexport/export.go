@@ -57,7 +57,7 @@ type File struct {
 
 // Export writes one zone.
 func (x *Exporter) Export(z *dnsserver.Zone) File {
-	w := &zoneWriter{File: File{Zone: z.Origin, Warnings: []string{}, Complete: true}}
+	w := &zoneWriter{Zone: z.Origin, Warnings: []string{}, Complete: true}
 	w.comment("Zone %s of the Meridian service %s.", z.Origin, x.service.Name)
 	w.comment("Each profile has one static answer. Health checks, failover and traffic routing are lost,")
 	w.comment("as are generated HTTPS records and temporary TXT records.")

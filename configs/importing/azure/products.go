@@ -21,7 +21,7 @@ type product struct {
 func (im *importer) product(at node, name string) *product {
 	key := strings.ToLower(name)
 	if im.products[key] == nil {
-		im.products[key] = &product{element: element{at: at, name: name, body: table{{"name", name}}}}
+		im.products[key] = &product{at: at, name: name, body: table{{"name", name}}}
 	}
 	return im.products[key]
 }

@@ -59,7 +59,7 @@ func NewBuilder(zone dnswire.Name, o Options) *Builder {
 // Add adds an empty, exact group, which the caller fills in before calling Finish. The SOA and NS
 // records of the apex are added like any others.
 func (b *Builder) Add(name dnswire.Name, rrtype, file, path string) *Group {
-	g := &Group{Group: importing.Group{Name: string(name), Type: rrtype, Status: importing.Exact, File: file, Path: path}}
+	g := &Group{Name: string(name), Type: rrtype, Status: importing.Exact, File: file, Path: path}
 	b.groups = append(b.groups, g)
 	return g
 }

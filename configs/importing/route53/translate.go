@@ -86,7 +86,7 @@ func (t *translator) add(s *RecordSet) {
 	}
 	g := t.groups[key]
 	if g == nil {
-		g = &Group{Group: importing.Group{Name: key.name, Type: key.rrtype, Status: importing.Exact, File: s.File, Path: s.Path}}
+		g = &Group{Name: key.name, Type: key.rrtype, Status: importing.Exact, File: s.File, Path: s.Path}
 		t.groups[key], t.Groups = g, append(t.Groups, g)
 	}
 	switch i := slices.IndexFunc(g.sets, func(other *RecordSet) bool { return other.SetIdentifier == s.SetIdentifier }); {

@@ -82,7 +82,7 @@ func TestRunValidity(t *testing.T) {
 		bad               bool
 	}{{1000, 0, 0, false}, {1000, 20, 0, false}, {1000, 21, 0, true}, {1000, 0, 1, true}} {
 		r := &report{}
-		s := sample{tally: tally{sent: c.sent, lost: c.lost}}
+		s := sample{sent: c.sent, lost: c.lost}
 		s.wrong[wrongAnswer] = c.wrong
 		r.add(x, &server{Server: &rig.Server{}}, s)
 		if err := r.verdict(); (err != nil) != c.bad {

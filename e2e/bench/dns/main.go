@@ -57,7 +57,7 @@ func floorAt(text string) error {
 }
 
 func parse(args []string) (options, error) {
-	o := options{Settings: rig.Settings{Duration: 2 * time.Second, Rounds: 5, Rate: 10_000}}
+	o := options{Duration: 2 * time.Second, Rounds: 5, Rate: 10_000}
 	flags := flag.NewFlagSet("dns", flag.ContinueOnError)
 	o.Register(flags, "queries")
 	flags.StringVar(&o.database, "database", "", "mmdb city database for the geographic roles; without one they are left out for the peers")

@@ -15,8 +15,6 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
-
-	"meridian/e2e/bench/rig"
 )
 
 // floorPeer is the lower bound of what a server can cost: it parses the number
@@ -27,7 +25,7 @@ import (
 // packets alone.
 func floorPeer() peer {
 	return peer{
-		Program: rig.Program{Name: "floor", Self: true},
+		Name: "floor", Self: true,
 		means:   map[string]string{"static": "recvmmsg, sendmmsg and nothing else"},
 		prepare: func(s setup) ([]string, error) { return []string{"", "-floor", s.Addr.String()}, nil },
 	}
@@ -121,7 +119,7 @@ func floorReply(msg []byte) []byte {
 
 func gdnsd() peer {
 	return peer{
-		Program: rig.Program{Name: "gdnsd", File: "gdnsd", Version: []string{"-v"}}, prepare: prepareGdnsd,
+		Name: "gdnsd", File: "gdnsd", Version: []string{"-v"}, prepare: prepareGdnsd,
 		means: map[string]string{
 			"static": "zone file", "cookie": "zone file", "nxdomain": "zone file", "priority": "plugin metafo, 4 datacenters",
 			"performance": "plugin geoip, city auto mode, 20 datacenters", "weighted": "plugin weighted, 4 addresses, drawn per query",
@@ -173,7 +171,7 @@ const geoZone = "geo.test"
 
 func knot() peer {
 	return peer{
-		Program: rig.Program{Name: "knot", File: "knotd", Version: []string{"-V"}},
+		Name: "knot", File: "knotd", Version: []string{"-V"},
 		prepare: func(s setup) ([]string, error) { return prepareKnot(s, "", "") },
 		means:   map[string]string{"static": "zone file", "nxdomain": "zone file", "performance": "mod-geoip, by country"},
 		zones:   map[string]string{"performance": geoZone},
@@ -221,7 +219,7 @@ func knotGeo() string {
 
 func nsd() peer {
 	return peer{
-		Program: rig.Program{Name: "nsd", File: "nsd", Version: []string{"-v"}}, prepare: prepareNSD,
+		Name: "nsd", File: "nsd", Version: []string{"-v"}, prepare: prepareNSD,
 		means: map[string]string{"static": "zone file", "nxdomain": "zone file"},
 	}
 }
@@ -251,7 +249,7 @@ zone:
 
 func powerdns() peer {
 	return peer{
-		Program: rig.Program{Name: "pdns", File: "pdns_server", Version: []string{"--version"}}, prepare: preparePowerDNS,
+		Name: "pdns", File: "pdns_server", Version: []string{"--version"}, prepare: preparePowerDNS,
 		means: map[string]string{"static": "bind backend", "nxdomain": "bind backend"},
 	}
 }
@@ -260,7 +258,7 @@ func powerdns() peer {
 // backend.
 func powerdnsGeo() peer {
 	return peer{
-		Program: rig.Program{Name: "pdns-geo", File: "pdns_server", Version: []string{"--version"}}, prepare: preparePowerDNSGeo,
+		Name: "pdns-geo", File: "pdns_server", Version: []string{"--version"}, prepare: preparePowerDNSGeo,
 		means: map[string]string{"performance": "geoip backend, by country"},
 	}
 }
@@ -311,7 +309,7 @@ func powerdnsZones() string {
 
 func meridian() peer {
 	return peer{
-		Program: rig.Program{Name: "meridian"},
+		Name:    "meridian",
 		prepare: func(s setup) ([]string, error) { return prepareMeridian(s, "rateLimit: {enabled: false}", "") },
 		means: map[string]string{
 			"static": "records", "cookie": "records", "nxdomain": "records", "priority": "Priority, 4 endpoints",

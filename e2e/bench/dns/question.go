@@ -158,7 +158,7 @@ func clientSubnet(rng *rand.Rand) [3]byte {
 // §6.1).
 func appendQuery(b []byte, name string, options []byte) []byte {
 	b = append(b, 0, 0, 0, 0, 0, 1, 0, 0, 0, 0, 0, 1)
-	for _, label := range strings.Split(name, ".") {
+	for label := range strings.SplitSeq(name, ".") {
 		b = append(append(b, byte(len(label))), label...)
 	}
 	b = append(b, 0, 0, typeA, 0, 1)

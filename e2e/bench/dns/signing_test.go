@@ -43,10 +43,10 @@ func TestSignedReplies(t *testing.T) {
 		{"no signature", signedRole(), dns.Msg{Answer: a[:1]}, unsigned, false},
 		{"signature of another address", signedRole(), dns.Msg{Answer: []dns.RR{a[0], other[1]}}, right, false},
 		{"expired", signedRole(), dns.Msg{Answer: signed(address, -time.Hour)}, right, false},
-		{"truncated", signedRole(), dns.Msg{MsgHdr: dns.MsgHdr{Truncated: true}, Answer: a}, truncated, true},
+		{"truncated", signedRole(), dns.Msg{Truncated: true, Answer: a}, truncated, true},
 		{"real name denied", signedRole(), dns.Msg{Ns: slices.Concat(soa, nsec)}, wrongAnswer, true},
 		{"NOERROR", denialRole(), dns.Msg{Ns: slices.Concat(soa, nsec)}, right, true},
-		{"NXDOMAIN", denialRole(), dns.Msg{MsgHdr: dns.MsgHdr{Rcode: dns.RcodeNameError}, Ns: slices.Concat(soa, nsec)}, right, true},
+		{"NXDOMAIN", denialRole(), dns.Msg{Rcode: dns.RcodeNameError, Ns: slices.Concat(soa, nsec)}, right, true},
 		{"no NSEC", denialRole(), dns.Msg{Ns: soa}, unsigned, true},
 		{"unsigned NSEC", denialRole(), dns.Msg{Ns: slices.Concat(soa, nsec[:1])}, unsigned, false},
 	} {

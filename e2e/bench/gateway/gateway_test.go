@@ -74,7 +74,7 @@ func TestRun(t *testing.T) {
 // TestConfigurationOfMeridian validates the benchmark's Meridian configuration. The other proxies
 // validate theirs at startup.
 func TestConfigurationOfMeridian(t *testing.T) {
-	s := rig.Setup{Place: rig.Place{Dir: t.TempDir(), Addr: netip.MustParseAddrPort("127.0.0.1:1"), TLSAddr: netip.MustParseAddrPort("127.0.0.1:4")}, Backends: []netip.AddrPort{
+	s := rig.Setup{Dir: t.TempDir(), Addr: netip.MustParseAddrPort("127.0.0.1:1"), TLSAddr: netip.MustParseAddrPort("127.0.0.1:4"), Backends: []netip.AddrPort{
 		netip.MustParseAddrPort("127.0.0.1:2"), netip.MustParseAddrPort("127.0.0.1:3"),
 	}}
 	s.Backends, s.MetricsAddr = slices.Repeat(s.Backends, backendCount/2), netip.MustParseAddrPort("127.0.0.1:5")

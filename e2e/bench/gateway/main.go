@@ -41,7 +41,7 @@ func run(args []string) int {
 }
 
 func parse(args []string) (options, error) {
-	o := options{Settings: rig.Settings{Duration: 120 * time.Millisecond, Rounds: 40, Rate: 4000}}
+	o := options{Duration: 120 * time.Millisecond, Rounds: 40, Rate: 4000}
 	flags := flag.NewFlagSet("gateway", flag.ContinueOnError)
 	o.Register(flags, "requests")
 	flags.IntVar(&o.connections, "connections", 64, "kept by the load generator, 1 to 1024")

@@ -42,7 +42,7 @@ func control() rig.Proxy {
 // backends and a breaker for each, request ids, metrics, steering with a capacity,
 // and a sampled access log.
 func meridian() rig.Proxy {
-	return rig.Proxy{Program: rig.Program{Name: "meridian", Metrics: true}, Prepare: func(s rig.Setup) ([]string, error) {
+	return rig.Proxy{Name: "meridian", Metrics: true, Prepare: func(s rig.Setup) ([]string, error) {
 		return prepareMeridian(s, "")
 	}}
 }
@@ -94,7 +94,7 @@ apis:
 }
 
 func caddy() rig.Proxy {
-	return rig.Proxy{Program: rig.Program{Name: "caddy", File: "caddy", Version: []string{"version"}}, Prepare: prepareCaddy}
+	return rig.Proxy{Name: "caddy", File: "caddy", Version: []string{"version"}, Prepare: prepareCaddy}
 }
 
 func prepareCaddy(s rig.Setup) ([]string, error) {
@@ -132,7 +132,7 @@ https://:%d {
 }
 
 func haproxy() rig.Proxy {
-	return rig.Proxy{Program: rig.Program{Name: "haproxy", File: "haproxy", Version: []string{"-v"}}, Prepare: prepareHAProxy}
+	return rig.Proxy{Name: "haproxy", File: "haproxy", Version: []string{"-v"}, Prepare: prepareHAProxy}
 }
 
 func prepareHAProxy(s rig.Setup) ([]string, error) {
@@ -163,7 +163,7 @@ backend orders
 }
 
 func nginx() rig.Proxy {
-	return rig.Proxy{Program: rig.Program{Name: "nginx", File: "nginx", Version: []string{"-v"}}, Prepare: prepareNginx}
+	return rig.Proxy{Name: "nginx", File: "nginx", Version: []string{"-v"}, Prepare: prepareNginx}
 }
 
 func prepareNginx(s rig.Setup) ([]string, error) {

@@ -34,7 +34,7 @@ func run(args []string) int {
 }
 
 func parse(args []string) (options, error) {
-	o := options{Settings: rig.Settings{Duration: 2 * time.Second, Rounds: 3, Rate: 4000}}
+	o := options{Duration: 2 * time.Second, Rounds: 3, Rate: 4000}
 	flags := flag.NewFlagSet("l4", flag.ContinueOnError)
 	o.Register(flags, "exchanges")
 	flags.StringVar(&o.only, "roles", "", "only these trials, separated by commas: exchanges, paced, connections, bulk, datagrams")

@@ -16,7 +16,7 @@ func peers() []rig.Proxy {
 }
 
 func meridian() rig.Proxy {
-	return rig.Proxy{Program: rig.Program{Name: "meridian"}, Prepare: prepareMeridian}
+	return rig.Proxy{Name: "meridian", Prepare: prepareMeridian}
 }
 
 func prepareMeridian(s rig.Setup) ([]string, error) {
@@ -62,7 +62,7 @@ profiles: [{name: contoso, trafficRoutingMethod: Performance}]
 // haproxy is measured twice: where it splices is an option, and what is best for
 // much data is not for short exchanges. Its open version has no UDP.
 func haproxy(name string, options ...string) rig.Proxy {
-	return rig.Proxy{Program: rig.Program{Name: name, File: "haproxy", Version: []string{"-v"}, NoDatagrams: true}, Prepare: func(s rig.Setup) ([]string, error) {
+	return rig.Proxy{Name: name, File: "haproxy", Version: []string{"-v"}, NoDatagrams: true, Prepare: func(s rig.Setup) ([]string, error) {
 		config := fmt.Sprintf(`global
   nbthread 1
   maxconn 9500
@@ -90,7 +90,7 @@ backend echo
 const streams = "/usr/lib/nginx/modules/ngx_stream_module.so"
 
 func nginx() rig.Proxy {
-	return rig.Proxy{Program: rig.Program{Name: "nginx", File: "nginx", Version: []string{"-v"}, Module: streams}, Prepare: prepareNginx}
+	return rig.Proxy{Name: "nginx", File: "nginx", Version: []string{"-v"}, Module: streams, Prepare: prepareNginx}
 }
 
 func prepareNginx(s rig.Setup) ([]string, error) {

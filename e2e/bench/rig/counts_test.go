@@ -33,7 +33,7 @@ func TestAllocationsAreExact(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer load.Close()
-	got, err := (&Server{Place: Place{MetricsAddr: at}}).allocationsPerResponse(t.Context(), load, 100)
+	got, err := (&Server{MetricsAddr: at}).allocationsPerResponse(t.Context(), load, 100)
 	if want := (Counts{Allocations: 7, Bytes: 70}); err != nil || got != want {
 		t.Errorf("got %+v, error %v, want %+v", got, err, want)
 	}

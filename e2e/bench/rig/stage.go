@@ -27,7 +27,7 @@ type Proxy struct {
 
 // Control returns the proxy that this program is in its role control.
 func Control() Proxy {
-	return Proxy{Program: Program{Name: control, Self: true}, Prepare: func(s Setup) ([]string, error) {
+	return Proxy{Name: control, Self: true, Prepare: func(s Setup) ([]string, error) {
 		return append([]string{""}, Role{Name: control, Listen: s.Addr.String(), To: joined(s.Backends)}.args()...), nil
 	}}
 }

@@ -126,7 +126,7 @@ func expand(name string, variables []string, text string) ([]request, error) {
 
 func parseRequest(name, text string) (request, error) {
 	first, rest, _ := strings.Cut(text, "\n")
-	r := request{name: name, message: message{firstLine: first}, repeat: 1}
+	r := request{name: name, firstLine: first, repeat: 1}
 	current := &r.message
 	for line := range strings.SplitSeq(rest, "\n") {
 		var err error

@@ -142,7 +142,7 @@ func DecodeRow(data []byte, now time.Time) (Row, error) {
 	if len(data) > MaxRow {
 		return Row{}, fmt.Errorf("%w of %d bytes: must be at most %d bytes", ErrRowFormat, len(data), MaxRow)
 	}
-	d := rowDecoder{Reader: binread.Reader{Rest: data}, now: now}
+	d := rowDecoder{Rest: data, now: now}
 	if d.Byte() != rowFormat {
 		return Row{}, fmt.Errorf("%w of %d bytes: unknown format", ErrRowFormat, len(data))
 	}

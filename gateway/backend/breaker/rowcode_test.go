@@ -24,8 +24,10 @@ func entryOf(t *rapid.T, name string, now time.Time) Entry {
 		}
 		return now.Add(time.Duration(sign*ms) * time.Millisecond)
 	}
-	e := Entry{Backend: name, Disabled: rapid.Bool().Draw(t, "disabled")}
-	e.State = State(rapid.IntRange(int(Closed), int(ForcedClosed)).Draw(t, "state")) //nolint:gosec // within
+	e := Entry{
+		Backend: name, Disabled: rapid.Bool().Draw(t, "disabled"),
+		State: State(rapid.IntRange(int(Closed), int(ForcedClosed)).Draw(t, "state")),
+	} //nolint:gosec // within
 	e.Share = share(e.State)
 	e.Since, e.Until = some("since", -1), some("until", 1)
 	e.Failures, e.Attempts = rapid.IntRange(0, 1e6).Draw(t, "failures"), rapid.IntRange(0, 1e9).Draw(t, "attempts")
@@ -109,7 +111,7 @@ func TestRowIsBounded(t *testing.T) {
 // malformed returns invalid rows, keyed by their defect.
 func malformed() map[string][]byte {
 	now := time.Unix(1_700_000_000, 0)
-	e := Entry{Backend: "test2", Status: Status{State: Open, Since: now, Cause: "3 failures", LastError: Failure{At: now, Status: 503}}}
+	e := Entry{Backend: "test2", State: Open, Since: now, Cause: "3 failures", LastError: Failure{At: now, Status: 503}}
 	good := EncodeRow([]Entry{e}, MaxRow, now)
 	return map[string][]byte{
 		"empty": {}, "version-two": append([]byte{2}, good[1:]...), "cut-in-count": good[:1],
@@ -139,7 +141,7 @@ func TestMalformedRows(t *testing.T) {
 // again.
 func FuzzDecodeRow(f *testing.F) {
 	now := time.Unix(1_700_000_000, 0)
-	f.Add(EncodeRow([]Entry{{Backend: "a", Disabled: true}, {Backend: "b", Status: Status{State: HalfOpen, Since: now, Until: now.Add(time.Hour)}}}, MaxRow, now))
+	f.Add(EncodeRow([]Entry{{Backend: "a", Disabled: true}, {Backend: "b", State: HalfOpen, Since: now, Until: now.Add(time.Hour)}}, MaxRow, now))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		r, err := DecodeRow(b, now)
 		if err != nil {

@@ -138,7 +138,7 @@ func (n *memberNode) compile(c *compiler) typed {
 	if len(rows) == 0 {
 		return c.noMember(n, x, nil)
 	}
-	return c.emit(overload{signature: rows[0].signature(), binding: binding{this: x.t.nonNullable()}}, x, 0)
+	return c.emit(overload{signature: rows[0].signature(), this: x.t.nonNullable()}, x, 0)
 }
 
 // noMember reports an unknown member and lists the valid ones.

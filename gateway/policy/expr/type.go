@@ -322,7 +322,7 @@ type enumValue struct {
 func enumValues(k kind) []enumValue {
 	var out []enumValue
 	next := int64(0)
-	for _, text := range strings.Fields(classes()[k].values) {
+	for text := range strings.FieldsSeq(classes()[k].values) {
 		name, number, ok := strings.Cut(text, "=")
 		if ok {
 			next, _ = strconv.ParseInt(number, 10, 64)

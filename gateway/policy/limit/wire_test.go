@@ -14,9 +14,9 @@ import (
 
 func TestUsageRoundTrip(t *testing.T) {
 	all := []rankedEntry{
-		{usageEntry: usageEntry{hash: 1, used: 0, spare: maxCalls, demand: 1}},
-		{usageEntry: usageEntry{hash: 7, used: 300}},
-		{usageEntry: usageEntry{hash: 1<<64 - 1, used: maxCalls, demand: maxCalls}},
+		{hash: 1, used: 0, spare: maxCalls, demand: 1},
+		{hash: 7, used: 300},
+		{hash: 1<<64 - 1, used: maxCalls, demand: maxCalls},
 	}
 	got, err := decode(encode(all))
 	if err != nil {
@@ -120,7 +120,7 @@ func TestUsageIsBounded(t *testing.T) {
 }
 
 func FuzzMerge(f *testing.F) {
-	f.Add(encode([]rankedEntry{{usageEntry: usageEntry{hash: 5, used: 3, spare: 2, demand: 1}}, {usageEntry: usageEntry{hash: 9}}}))
+	f.Add(encode([]rankedEntry{{hash: 5, used: 3, spare: 2, demand: 1}, {hash: 9}}))
 	l := New(Options{})
 	f.Fuzz(func(t *testing.T, b []byte) {
 		now := time.Now()

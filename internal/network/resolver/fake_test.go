@@ -35,7 +35,7 @@ func addrPorts(texts ...string) (out []netip.AddrPort) {
 }
 
 func addrs(text string) (out []netip.Addr) {
-	for _, word := range strings.Fields(text) {
+	for word := range strings.FieldsSeq(text) {
 		out = append(out, netip.MustParseAddr(word))
 	}
 	return out

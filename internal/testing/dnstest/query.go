@@ -32,7 +32,7 @@ func Query(line string) ([]byte, error) {
 	m := message{class: dns.ClassINET}
 	m.Id, m.opt = 0x1d0c, m.SetEdns0(1232, false).IsEdns0()
 	var words []string
-	for _, w := range strings.Fields(line) {
+	for w := range strings.FieldsSeq(line) {
 		word, isFlag := strings.CutPrefix(w, "+")
 		if !isFlag {
 			words = append(words, w)

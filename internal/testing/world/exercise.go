@@ -42,13 +42,11 @@ type Exercise struct {
 func NewExercise(seed uint64) Exercise {
 	r := rand.New(rand.NewPCG(seed, 0x6472696c6c))
 	e := Exercise{
-		World: World{
-			Seed: seed, Gateways: true, Regions: pick(r, 2, 2, 3),
-			Method:         pick(r, Performance, Priority, Priority, Weighted, Geographic),
-			Network:        pick(r, Flat, Hairpin, NoHairpin, Peering),
-			SharedBackends: pick(r, false, true),
-		},
-		Operation: pick(r, Disable, "drain", "loss", "outage"),
+		Seed: seed, Gateways: true, Regions: pick(r, 2, 2, 3),
+		Method:         pick(r, Performance, Priority, Priority, Weighted, Geographic),
+		Network:        pick(r, Flat, Hairpin, NoHairpin, Peering),
+		SharedBackends: pick(r, false, true),
+		Operation:      pick(r, Disable, "drain", "loss", "outage"),
 	}
 	e.SingleActive = pick(r, false, true) && e.Method == Priority
 	e.ExtraNodes = pick(r, nil, []int{r.IntN(e.Regions)})

@@ -15,7 +15,7 @@ type exerciseCase struct {
 func lawfulExercise() *exerciseCase {
 	minute := func(n int) Period { return Period{time.Duration(n) * time.Minute, time.Duration(n+1) * time.Minute} }
 	c := &exerciseCase{
-		Exercise{World: World{Regions: 2, Gateways: true}, Apps: [][]App{{Working, Working}}, Operation: "drain"},
+		Exercise{Regions: 2, Gateways: true, Apps: [][]App{{Working, Working}}, Operation: "drain"},
 		ExerciseRecord{
 			Failover: 20 * time.Second, Fault: minute(1), Operation: minute(2), Loss: minute(3),
 			Met: true, Recovery: new(time.Second), Readings: []Reading{{90 * time.Second, []Status{{}}}},

@@ -56,7 +56,7 @@ func TestDeliverAudit(t *testing.T) {
 func TestAuditCopyIsNotReplaced(t *testing.T) {
 	a, b := newNode("a", t.TempDir()), newNode("b", t.TempDir())
 	at := time.Now().Add(-100 * time.Hour) // beyond the retention of the other streams
-	segment := segmentlog.Segment{ID: segmentlog.ID{Author: "a", Start: at.UnixMicro()}}
+	segment := segmentlog.Segment{Author: "a", Start: at.UnixMicro()}
 	a.store.Log(Audit).Write(segment.Append(at, []byte(`"rewritten and longer"`)))
 	b.store.Log(Audit).Write(segment.Append(at, []byte(`"original"`)))
 	a.store.Maintain(time.Now())

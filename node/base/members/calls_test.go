@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"meridian/cluster"
-	"meridian/cluster/intent"
 	"meridian/internal/testing/clocktest"
 	"meridian/node/base/members/rpc"
 )
@@ -63,7 +62,7 @@ func TestCallAll(t *testing.T) {
 	c := fakeCaller{"alive": {State: cluster.Alive}, "suspect": {State: cluster.Suspect}, "dead": {State: cluster.Dead}, "left": {State: cluster.Left}}
 	var nodes []Registration
 	for _, name := range []string{"self", "alive", "suspect", "dead", "left", "new", "garbled"} {
-		nodes = append(nodes, Registration{ID: cluster.NodeID(name), Node: intent.Node{Name: name}})
+		nodes = append(nodes, Registration{ID: cluster.NodeID(name), Name: name})
 	}
 	local := func(context.Context, cluster.NodeID, rpc.None) (string, error) { return "local", nil }
 	replies, failed := CallAll(t.Context(), c, nodes, rpc.Method[rpc.None, string]("method"), rpc.None{}, time.Minute, local)

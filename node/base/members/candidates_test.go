@@ -9,7 +9,6 @@ import (
 	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/internal/testing/clocktest"
-	"meridian/node/base/members/nodereport"
 	"meridian/routing"
 )
 
@@ -48,13 +47,13 @@ func TestCandidates(t *testing.T) {
 			var nodes []Registration
 			now, reports := time.Now(), map[cluster.NodeID]Report{}
 			for _, n := range tt.nodes {
-				r := Registration{ID: n.id, Place: n.place, Node: intent.Node{State: intent.Active}}
+				r := Registration{ID: n.id, Place: n.place, State: intent.Active}
 				if n.leaving {
 					r.State = intent.Leaving
 				}
 				nodes = append(nodes, r)
 				if !n.noReport {
-					reports[n.id] = Report{Report: nodereport.Report{Started: now.Add(-n.uptime), Notifies: !n.unable}, LastSeen: now.Add(-n.silent)}
+					reports[n.id] = Report{Started: now.Add(-n.uptime), Notifies: !n.unable, LastSeen: now.Add(-n.silent)}
 				}
 			}
 			o := liveOwners{

@@ -39,7 +39,7 @@ func (n *exchangeNode) setTerm(profile, term int) {
 	next, name := *n.status, routing.ProfileName(fmt.Sprint("p", profile))
 	next.Sequence, next.Leaving, next.Profiles = next.Sequence+1, term == 1, maps.Clone(next.Profiles)
 	if delete(next.Profiles, name); term >= 0 {
-		next.Profiles[name] = election.ProfileStatus{Saved: election.Saved{Record: election.Record{Term: uint64(term)}}}
+		next.Profiles[name] = election.ProfileStatus{Term: uint64(term)}
 	}
 	n.status = &next
 }

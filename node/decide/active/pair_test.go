@@ -76,9 +76,10 @@ func newPair(t *testing.T) pair {
 	).Replace(nodetest.SingleActive))
 	var known []members.Registration
 	for _, at := range []string{us, eu} {
-		known = append(known, members.Registration{ID: cluster.NodeID(at), Node: intent.Node{
+		known = append(known, members.Registration{
+			ID:   cluster.NodeID(at),
 			Name: at, Location: at, Roles: []string{intent.RoleGateway, intent.RoleProbe},
-		}})
+		})
 	}
 	start := func(r members.Registration, status int32) *pairNode {
 		log := slog.New(slog.DiscardHandler)

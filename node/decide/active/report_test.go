@@ -12,7 +12,7 @@ func TestAdviceAfterTwoPrimariesNamesACommandThatWorks(t *testing.T) {
 		false: "run: meridian profile switchover www b",
 		true:  "make sure that a is stopped, and run: meridian profile activate www b",
 	} {
-		r := election.Result{Record: election.Record{Location: "a"}, Primaries: "b", Contested: true, Stranded: stranded}
+		r := election.Result{Location: "a", Primaries: "b", Contested: true, Stranded: stranded}
 		if got := describeContest("www", &r); !strings.HasSuffix(got, want) {
 			t.Errorf("got %q, want it to end with %q", got, want)
 		}

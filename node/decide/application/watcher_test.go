@@ -62,7 +62,7 @@ func newFleet(live *snapshot.Live, gateways int, seed uint64) *fleet {
 	for i := range gateways {
 		n := members.Registration{
 			ID: cluster.NodeID(fmt.Sprint(i)), Place: []routing.LocationName{"westus2", "westeurope"}[i%2],
-			Node: intent.Node{State: intent.Active, Roles: []string{intent.RoleGateway}},
+			State: intent.Active, Roles: []string{intent.RoleGateway},
 		}
 		f.nodes, f.counters = append(f.nodes, n), append(f.counters, stats.New())
 		f.watchers = append(f.watchers, New(Options{Location: n.Place, Cluster: f, Avoided: none, Publish: publish}))

@@ -22,11 +22,11 @@ func drilled(t *testing.T, s *drill.Spec) *snapshot.Live {
 	if err != nil {
 		t.Fatal(err)
 	}
-	values := []intent.Held{{Value: intent.Value{Key: intent.Key{Object: c.Object, Property: c.Property, Layer: intent.Drill}, Text: c.Text, For: c.For, Detail: c.Detail}}}
+	values := []intent.Held{{Object: c.Object, Property: c.Property, Layer: intent.Drill, Text: c.Text, For: c.For, Detail: c.Detail}}
 	l := nodetest.Live(t, nodetest.Services, values...)
 	for id := range l.Index.Monitor {
 		if l.OutageOf(id) != "" {
-			values = append(values, intent.Held{Value: intent.Value{Key: intent.Key{Object: intent.TargetObject(string(id)), Property: intent.Verdict}, Text: "down"}})
+			values = append(values, intent.Held{Object: intent.TargetObject(string(id)), Property: intent.Verdict, Text: "down"})
 		}
 	}
 	return nodetest.Live(t, nodetest.Services, values...)

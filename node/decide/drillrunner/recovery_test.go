@@ -45,7 +45,7 @@ func TestRelapseAbortsADrill(t *testing.T) {
 			}
 		}
 		serve(stats.Request{Status: 200, HandledIn: "westus2"}, "")
-		l, loss := n.opts.Snapshots.Load(), drillRun{savedState: savedState{Began: time.Now()}, spec: n.findLocking(id).spec}
+		l, loss := n.opts.Snapshots.Load(), drillRun{Began: time.Now(), spec: n.findLocking(id).spec}
 		loss.spec.Mode = drill.Loss
 		if n.checkRecovery(&loss, l, loss.Began.Add(time.Second)); loss.check != (recoveryCheck{}) {
 			t.Error("the check of a loss drill started before the TTL had passed")
@@ -71,7 +71,7 @@ func TestOnlyTheLossOfAWholeLocationExcusesItsBackends(t *testing.T) {
 		{Mode: drill.Loss}, {Mode: drill.Drain}, {Mode: drill.Loss, Profile: "shop"}, {Mode: drill.Loss, Share: 0.5},
 	} {
 		spec.Location = "westus2"
-		d := Runner{runs: []*drillRun{{spec: spec, savedState: savedState{Ended: time.Now()}}}}
+		d := Runner{runs: []*drillRun{{spec: spec, Ended: time.Now()}}}
 		if got, want := d.anotherWasLost("westeurope"), i == 0; got != want {
 			t.Errorf("%+v: got %t, want %t", spec, got, want)
 		}

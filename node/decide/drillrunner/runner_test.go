@@ -54,11 +54,11 @@ func newTestNodeOf(t *testing.T, f *nodetest.Fixture, document string) *testNode
 			if terms.DryRun {
 				return api.Change{}, nil
 			}
-			n.overrides = []intent.Held{{Value: intent.Value{
-				Key:  intent.Key{Object: c.Object, Property: c.Property, Layer: intent.Drill},
+			n.overrides = []intent.Held{{
+				Object: c.Object, Property: c.Property, Layer: intent.Drill,
 				ID:   intent.ID{Time: f.Overrides.Tick(time.Now()), Node: intent.NodeID(f.Members.ID())},
 				Text: c.Text, Clear: c.Reset, For: c.For, By: c.By, Reason: c.Reason, Detail: c.Detail,
-			}}}
+			}}
 			p.Republish()
 			p.Flush()
 			n.Follow(p.Load())

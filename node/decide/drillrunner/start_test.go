@@ -15,8 +15,8 @@ func TestGatewaysAt(t *testing.T) {
 		{ID: "serving", Place: "us", Node: serving},
 		{ID: "unreachable", Place: "us", Node: serving},
 		{ID: "elsewhere", Place: "eu", Node: serving},
-		{ID: "stopping", Place: "us", Node: intent.Node{Roles: serving.Roles, State: intent.Leaving}},
-		{ID: "name server", Place: "us", Node: intent.Node{Roles: []string{intent.RoleDNS}, State: intent.Active}},
+		{ID: "stopping", Place: "us", Roles: serving.Roles, State: intent.Leaving},
+		{ID: "name server", Place: "us", Roles: []string{intent.RoleDNS}, State: intent.Active},
 	}
 	gossip := map[cluster.NodeID]cluster.Member{}
 	for _, r := range registered {

@@ -54,7 +54,7 @@ func TestOldestDrillsAreEvicted(t *testing.T) {
 	var d Runner
 	for i := range maxDrills + 2 {
 		at := time.Unix(int64(i+1), 0)
-		d.add(&drillRun{spec: drill.Spec{ID: fmt.Sprint(i)}, savedState: savedState{Began: at, Ended: at}})
+		d.add(&drillRun{spec: drill.Spec{ID: fmt.Sprint(i)}, Began: at, Ended: at})
 	}
 	if want := []string{"0", "1"}; len(d.runs) != maxDrills || !slices.Equal(d.evicted, want) {
 		t.Errorf("got %d drills, evicted %q, want %d and %q", len(d.runs), d.evicted, maxDrills, want)

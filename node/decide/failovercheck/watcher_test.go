@@ -85,7 +85,7 @@ func (c *twoRegions) Load() *snapshot.Live {
 
 func (c *twoRegions) nodes() (out []members.Registration) {
 	for _, location := range locationsIn(c.nameServers) {
-		out = append(out, members.Registration{Place: location, Node: intent.Node{Roles: []string{intent.RoleDNS}}})
+		out = append(out, members.Registration{Place: location, Roles: []string{intent.RoleDNS}})
 	}
 	return out
 }

@@ -71,7 +71,7 @@ func (x *fixture) serve(all []steering.Measurement) api.Headroom {
 
 func arrivals(profile string, eu, uk, japan float64) (out []steering.Measurement) {
 	for at, rate := range (rates{"westeurope": eu, "uksouth": uk, "japaneast": japan}) {
-		out = append(out, steering.Measurement{Target: steering.Target{Profile: routing.ProfileName(profile), Location: at}, Arrived: rate})
+		out = append(out, steering.Measurement{Profile: routing.ProfileName(profile), Location: at, Arrived: rate})
 	}
 	return out
 }

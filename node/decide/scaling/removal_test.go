@@ -43,7 +43,7 @@ func TestScaledAway(t *testing.T) {
 		r := roster{now: now, reports: map[cluster.NodeID]members.Report{}}
 		for name := range strings.FieldsSeq("running " + c.nodes) {
 			r.nodes = append(r.nodes, members.Registration{
-				ID: cluster.NodeID(name), Place: "westus2", Node: intent.Node{Name: name, State: kinds[name].state, Roles: []string{intent.RoleGateway}},
+				ID: cluster.NodeID(name), Place: "westus2", Name: name, State: kinds[name].state, Roles: []string{intent.RoleGateway},
 			})
 			r.reports[cluster.NodeID(name)] = members.Report{LastSeen: now.Add(-kinds[name].age)}
 		}
@@ -90,7 +90,7 @@ func TestLastAction(t *testing.T) {
 		{"older release, person", "alice", "", `{"from":2}`, never},
 		{"recorded", "alice", "", `{"from":2,"sinceAction":60000000000,` + earlier + `}`, time.Minute},
 	} {
-		o := &request{Held: intent.Held{Value: intent.Value{ID: intent.ID{Time: intent.TimeOf(at)}, By: c.by, Reason: c.reason}}, at: at}
+		o := &request{ID: intent.ID{Time: intent.TimeOf(at)}, By: c.by, Reason: c.reason, at: at}
 		if err := json.Unmarshal([]byte(c.detail), &o.detail); err != nil {
 			t.Fatal(err)
 		}

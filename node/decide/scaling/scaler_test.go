@@ -59,10 +59,10 @@ func (p *soloPeers) Reports() map[cluster.NodeID]members.Report {
 // newScaler returns the scaler of a standalone node on which alice has requested 3 units.
 func newScaler(t *testing.T, f *nodetest.Fixture, d *fakeDriver) *Scaler {
 	t.Helper()
-	request := intent.Held{Value: intent.Value{
-		Key: intent.Key{Object: intent.LocationObject(nodetest.Location), Property: intent.Units},
-		ID:  intent.ID{Time: 1, Node: intent.NodeID(f.Members.ID())}, Text: "3", By: "alice",
-	}}
+	request := intent.Held{
+		Object: intent.LocationObject(nodetest.Location), Property: intent.Units,
+		ID: intent.ID{Time: 1, Node: intent.NodeID(f.Members.ID())}, Text: "3", By: "alice",
+	}
 	peers := &soloPeers{Members: f.Members}
 	s, err := New(Options{
 		Node: nodetest.Name, Location: nodetest.Location, Config: &driver.Options{},

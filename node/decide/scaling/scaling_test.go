@@ -34,7 +34,7 @@ func TestHistoryIsBounded(t *testing.T) {
 			if err != nil {
 				t.Fatalf("%s: order %d: %v", name, i, err)
 			}
-			last = &request{Held: intent.Held{Value: intent.Value{By: c.By, Reason: c.Reason}}, to: i + 1}
+			last = &request{By: c.By, Reason: c.Reason, to: i + 1}
 			if err := json.Unmarshal(c.Detail, &last.detail); err != nil {
 				t.Fatal(err)
 			}
@@ -88,7 +88,7 @@ func TestWants(t *testing.T) {
 		"the same, carried out just now":   {3, 2, "", order(3), false, true, false},
 		"the same, changed by others":      {3, 2, "", order(3), false, false, true},
 	} {
-		f := &evaluation{Decision: autoscale.Decision{Units: test.units}, present: test.present, suspended: test.waits}
+		f := &evaluation{Units: test.units, present: test.present, suspended: test.waits}
 		if got := f.wantsChange(test.last, test.open, test.fresh); got != test.want {
 			t.Errorf("%s: got %t, want %t", name, got, test.want)
 		}
@@ -210,7 +210,7 @@ func TestSupersededRequest(t *testing.T) {
 		seen intent.Seen
 		want bool
 	}{{4, nil, true}, {4, intent.Seen{"a": 3}, true}, {4, intent.Seen{"a": 5}, false}, {5, nil, false}, {6, nil, false}} {
-		o := &request{Held: intent.Held{Value: intent.Value{ID: id(test.time), Seen: test.seen}}}
+		o := &request{ID: id(test.time), Seen: test.seen}
 		if got := r.superseded("eu", o); got != test.want || r.superseded("us", o) {
 			t.Errorf("order %d that knows %v, after 5 was carried out: got %t, want %t, and nothing elsewhere", test.time, test.seen, got, test.want)
 		}
@@ -243,11 +243,13 @@ func TestPauseAfter(t *testing.T) {
 func TestActing(t *testing.T) {
 	now := time.Now()
 	node := func(id string, place routing.LocationName, state intent.NodeState) members.Registration {
-		return members.Registration{ID: cluster.NodeID(id), Place: place, Node: intent.Node{Name: id, State: state, Roles: []string{intent.RoleGateway}}}
+		return members.Registration{ID: cluster.NodeID(id), Place: place, Name: id, State: state, Roles: []string{intent.RoleGateway}}
 	}
 	report := func(driver bool, runs, age time.Duration) members.Report {
-		out := members.Report{LastSeen: now.Add(-age)}
-		out.Started = now.Add(-runs)
+		out := members.Report{
+			LastSeen: now.Add(-age),
+			Started:  now.Add(-runs),
+		}
 		if driver {
 			out.Scaling = &nodereport.Scaling{Driver: "command"}
 		}
@@ -293,7 +295,7 @@ func TestActing(t *testing.T) {
 func TestWaitsForPeerReports(t *testing.T) {
 	now := time.Now()
 	node := func(id cluster.NodeID, place routing.LocationName, state intent.NodeState) members.Registration {
-		return members.Registration{ID: id, Place: place, Node: intent.Node{State: state}}
+		return members.Registration{ID: id, Place: place, State: state}
 	}
 	self, far := node("self", "eu", intent.Active), node("far", "us", intent.Active)
 	leaving, active := node("near", "eu", intent.Leaving), node("near", "eu", intent.Active)

@@ -18,9 +18,9 @@ import (
 
 func TestFindings(t *testing.T) {
 	type move = steering.Move
-	failing := move{State: outlier.State{Failing: true}}
-	avoided := move{State: outlier.State{Phase: outlier.Avoided, Cause: outlier.Errors}}
-	slow := move{State: outlier.State{Phase: outlier.Avoided, Cause: outlier.Slow, Failing: true, Helps: true}}
+	failing := move{Failing: true}
+	avoided := move{Phase: outlier.Avoided, Cause: outlier.Errors}
+	slow := move{Phase: outlier.Avoided, Cause: outlier.Slow, Failing: true, Helps: true}
 	full := move{Reported: true, Load: 1.2}
 	for _, tc := range []struct {
 		mode       string
@@ -32,15 +32,15 @@ func TestFindings(t *testing.T) {
 		{"apply", failing, failing, 0.3, "warning requests_failing", "All locations"},
 		{"observe", avoided, move{}, 1, "warning requests_failing", "would be avoided"},
 		{"apply", avoided, move{}, 1, "warning location_avoided", "try to relay"},
-		{"apply", move{State: outlier.State{Phase: outlier.Avoided, Strained: true}}, move{}, 1, "warning location_avoided", "would harm"},
-		{"apply", move{State: outlier.State{Phase: outlier.Comparing}, Relay: 0.1}, move{}, 0, "warning move_trial", "try 10%"},
+		{"apply", move{Phase: outlier.Avoided, Strained: true}, move{}, 1, "warning location_avoided", "would harm"},
+		{"apply", move{Phase: outlier.Comparing, Relay: 0.1}, move{}, 0, "warning move_trial", "try 10%"},
 		{"apply", move{Reported: true, Load: 0.9, ShedLoad: 100}, move{}, 0, "warning load_shifted", "DNS sends"},
 		{"apply", slow, move{}, 1, "warning location_avoided", "fare better"},
 		{"apply", slow, move{}, 0, "warning location_avoided", "slow"},
 		{"observe", slow, move{}, 0, "info would_avoid", "Nothing is moved"},
 		{"off", failing, move{}, 0, "info requests_slow", "Nothing is moved"},
-		{"apply", move{State: outlier.State{Phase: outlier.Undone}}, move{}, 0, "info move_undone", "undone"},
-		{"apply", move{State: outlier.State{Phase: outlier.Avoided, Stage: 3, Returning: true}}, move{}, 0, "warning location_returning", "recovering"},
+		{"apply", move{Phase: outlier.Undone}, move{}, 0, "info move_undone", "undone"},
+		{"apply", move{Phase: outlier.Avoided, Stage: 3, Returning: true}, move{}, 0, "warning location_returning", "recovering"},
 		{"apply", full, move{}, 0, "warning over_capacity", "120%"},
 		{"apply", full, full, 0, "warning no_room", "Add capacity"},
 	} {

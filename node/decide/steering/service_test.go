@@ -15,7 +15,6 @@ import (
 	"meridian/internal/testing/clocktest"
 	"meridian/node/base/lifecycle"
 	"meridian/node/base/members"
-	"meridian/node/base/members/nodereport"
 	"meridian/node/base/members/rpc"
 	"meridian/node/nodetest"
 	"meridian/node/state/snapshot"
@@ -75,7 +74,7 @@ func (n *testNode) NameOf(id cluster.NodeID) string { return string(id) }
 
 func (c *testCluster) Registered() (out []members.Registration) {
 	for id := range c.nodes {
-		out = append(out, members.Registration{ID: id, Place: routing.LocationName(id), Node: intent.Node{State: intent.Active, Roles: []string{intent.RoleGateway}}})
+		out = append(out, members.Registration{ID: id, Place: routing.LocationName(id), State: intent.Active, Roles: []string{intent.RoleGateway}})
 	}
 	return out
 }
@@ -83,7 +82,7 @@ func (c *testCluster) Registered() (out []members.Registration) {
 func (c *testCluster) Reports() map[cluster.NodeID]members.Report {
 	out := map[cluster.NodeID]members.Report{}
 	for id, n := range c.nodes {
-		out[id] = members.Report{Report: nodereport.Report{Steering: n.service.Deciding()}, LastSeen: time.Now()}
+		out[id] = members.Report{Steering: n.service.Deciding(), LastSeen: time.Now()}
 	}
 	return out
 }

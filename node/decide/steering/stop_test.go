@@ -50,8 +50,8 @@ func TestStopDoesNotWaitForDecisions(t *testing.T) {
 func TestFindingsNameTheStop(t *testing.T) {
 	l := stoppedPlan(t)
 	for name, d := range map[string]*steering.Decisions{
-		"avoided":  decisionsWith(steering.Move{State: outlier.State{Phase: outlier.Avoided}}),
-		"failing":  decisionsWith(steering.Move{State: outlier.State{Failing: true}}),
+		"avoided":  decisionsWith(steering.Move{Phase: outlier.Avoided}),
+		"failing":  decisionsWith(steering.Move{Failing: true}),
 		"reported": decisionsWith(steering.Move{Reported: true, Load: 1.2, ShedLoad: 100}),
 		"full":     {Locations: map[routing.LocationName]steering.Location{eu: {Full: true}}},
 	} {

@@ -286,7 +286,7 @@ func TestWrongClock(t *testing.T) {
 	} {
 		var nodes []polledNode
 		for _, n := range tt.days {
-			nodes = append(nodes, polledNode{nodeState: nodeState{Now: day(n), Serves: map[dnswire.Name]string{zone: tt.serves}}})
+			nodes = append(nodes, polledNode{Now: day(n), Serves: map[dnswire.Name]string{zone: tt.serves}})
 		}
 		if got := wrongClock(now, zone, nodes, tt.parent); got != tt.want {
 			t.Errorf("%+v: got %t", tt, got)

@@ -366,7 +366,7 @@ func TestIdleClusterIsQuiet(t *testing.T) {
 
 func TestClockSkew(t *testing.T) {
 	now := time.Now()
-	nodes := []polledNode{{name: "a", nodeState: nodeState{Now: now.Add(time.Minute)}}, {name: "b", nodeState: nodeState{Now: now.Add(-time.Hour)}}}
+	nodes := []polledNode{{name: "a", Now: now.Add(time.Minute)}, {name: "b", Now: now.Add(-time.Hour)}}
 	if got := compareNodes(now, nodes, record{}).Skewed; !slices.Equal(got, []string{"b"}) {
 		t.Errorf("got %v, want b", got)
 	}

@@ -67,7 +67,7 @@ func (n *polledNode) signs(origin dnswire.Name) bool {
 // nameServers returns every registered name server, and this node.
 func (k *Keys) nameServers() []members.Registration {
 	nodes := slices.DeleteFunc(k.opts.Members.Others(), func(r members.Registration) bool { return !r.Has(intent.RoleDNS) })
-	return append(nodes, members.Registration{ID: k.table.Any.ID(), Node: intent.Node{Name: k.opts.Node}})
+	return append(nodes, members.Registration{ID: k.table.Any.ID(), Name: k.opts.Node})
 }
 
 // poll sends records to this node and to every registered name server, and returns their states.

@@ -127,7 +127,7 @@ type withPeer struct {
 }
 
 func (withPeer) Registered() []members.Registration {
-	return []members.Registration{{ID: "peer", Place: "westus2", Node: intent.Node{State: intent.Active}}}
+	return []members.Registration{{ID: "peer", Place: "westus2", State: intent.Active}}
 }
 
 func (p withPeer) Reports() map[cluster.NodeID]members.Report {

@@ -34,7 +34,7 @@ profiles:
 		{"residency", "location/westeurope", intent.DisableGateway, "true", "no endpoint left within the residency boundary of GEO-EU"},
 		{"residency", "location/westeurope", intent.Shed, "1024", "those clients stay"},
 	} {
-		held := intent.Held{Value: intent.Value{Key: intent.Key{Object: tt.object, Property: tt.property}, Text: tt.text}}
+		held := intent.Held{Object: tt.object, Property: tt.property, Text: tt.text}
 		l := nodetest.Live(t, document+tt.mode)
 		in := l.FoldInput([]intent.Held{held})
 		if got := strings.Join(geographyNotesFor(l, in), "\n"); !strings.Contains(got, tt.want) || tt.want == "" && got != "" {

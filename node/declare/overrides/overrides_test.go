@@ -152,7 +152,7 @@ func TestUnknownObjects(t *testing.T) {
 func TestUntil(t *testing.T) {
 	at := time.Date(2026, 7, 1, 12, 0, 0, 0, time.UTC)
 	l := &snapshot.Live{Folding: &snapshot.Folding{Folded: at}}
-	h := intent.Held{Value: intent.Value{For: time.Hour}, Age: 10 * time.Minute}
+	h := intent.Held{For: time.Hour, Age: 10 * time.Minute}
 	if got := Until(&h, l); got == nil || !got.Equal(at.Add(50*time.Minute)) {
 		t.Errorf("got %v, want 50 minutes after %v", got, at)
 	}

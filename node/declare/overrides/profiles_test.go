@@ -74,7 +74,7 @@ func TestConcurrentOverridesKeepALocation(t *testing.T) {
 	var values []intent.Held
 	for i, location := range []string{"westeurope", "westus2"} {
 		key := intent.Key{Object: intent.ProfileLocationObject("pay", location), Property: intent.DisableLocation}
-		values = append(values, intent.Held{Value: intent.Value{Key: key, ID: intent.ID{Time: intent.Time(i + 1)}, Text: snapshot.True}})
+		values = append(values, intent.Held{Key: key, ID: intent.ID{Time: intent.Time(i + 1)}, Text: snapshot.True})
 	}
 	l := nodetest.Live(t, nodetest.Services, values...)
 	if got := disabledEndpoints(l.Snapshot); got != "pay/eu" || len(l.Outcome.Holds) != 1 {

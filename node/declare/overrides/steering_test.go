@@ -119,7 +119,7 @@ func TestSteeringStopExpiresAndSurvivesRestart(t *testing.T) {
 func TestSteeringStopWinsOverConcurrentResume(t *testing.T) {
 	for _, object := range []intent.Object{intent.ServiceObject, intent.ProfileSteeringObject("contoso")} {
 		stopped := nodetest.SteeringStop(object)
-		resumed := intent.Held{Value: intent.Value{Key: stopped.Key, ID: intent.ID{Time: 2, Node: "other"}, Clear: true}}
+		resumed := intent.Held{Key: stopped.Key, ID: intent.ID{Time: 2, Node: "other"}, Clear: true}
 		l := nodetest.Live(t, strings.Replace(document, "name: contoso,", "name: contoso, steering: apply,", 1), stopped, resumed)
 		if id, _ := l.Structure.ProfileID("contoso"); l.SteeringMode(id) != routing.SteeringObserve || !l.SteeringStopped(id) {
 			t.Errorf("%s: got the mode %s, want steering stopped", object, l.SteeringMode(id))

@@ -190,7 +190,7 @@ func (pc *peerCompiler) handleCompile(_ context.Context, writer cluster.NodeID, 
 		err = pc.role.CheckTrusted(g, writer)
 	}
 	if err != nil {
-		return compileResponse{PlanRefusal: api.PlanRefusal{Problems: problemsOf(err)}, Crashed: crashloop.IsCrash(err)}, nil
+		return compileResponse{Problems: problemsOf(err), Crashed: crashloop.IsCrash(err)}, nil
 	}
 	pc.precompiled.Store(g)
 	return compileResponse{}, nil

@@ -31,7 +31,7 @@ func terms() api.ChangeOptions {
 }
 
 func request(name string) api.NewSubscription {
-	return api.NewSubscription{Name: name, SubscriptionSettings: api.SubscriptionSettings{Scope: "/products/Gold"}}
+	return api.NewSubscription{Name: name, Scope: "/products/Gold"}
 }
 
 func must[T any](value T, err error) T {

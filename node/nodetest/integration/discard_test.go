@@ -15,7 +15,7 @@ func TestDiscardKeepsRevocations(t *testing.T) {
 	c := startRegions(t, threePlaces, threeRegions())
 	c.awaitReachable(t)
 	us, discarded, absent, ctx := c.list[0], c.list[1], c.list[2], t.Context()
-	request := api.NewSubscription{Name: "s", SubscriptionSettings: api.SubscriptionSettings{Scope: "/apis"}}
+	request := api.NewSubscription{Name: "s", Scope: "/apis"}
 	create := func() (key, token string) {
 		token, _, err := us.Declare.Secrets.AddToken(ctx, api.Token{Name: "t", Role: "admin"}, operatorTerms())
 		if err != nil {

@@ -31,8 +31,8 @@ func newRemoteAuthor(t *testing.T, seed string) *remoteAuthor {
 func (s *remoteAuthor) overrideMessage(t *testing.T, n *node.Node, location, text string) []byte {
 	t.Helper()
 	v := intent.Value{
-		ID:  intent.ID{Time: s.clock.Next(n.Base.Group.Started()), Node: intent.NodeID(s.self.ID())},
-		Key: intent.Key{Object: intent.LocationObject(location), Property: intent.DisableGateway, Layer: intent.Standing}, Text: text, By: "bob",
+		ID:     intent.ID{Time: s.clock.Next(n.Base.Group.Started()), Node: intent.NodeID(s.self.ID())},
+		Object: intent.LocationObject(location), Property: intent.DisableGateway, Layer: intent.Standing, Text: text, By: "bob",
 	}
 	body := must[[]byte](t)(v.Encode())
 	return nodetest.Signed(t, s.self, n.Base.Overrides.Any.Kind, v.Key.String(), cluster.Version{Major: uint64(v.ID.Time)}, body)

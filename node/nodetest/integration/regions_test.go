@@ -338,8 +338,7 @@ func (r *member) mustSetDisabled(t *testing.T, location string, off bool) api.Ch
 
 // kindOf is the kind of an API error; empty for none.
 func kindOf(err error) api.Kind {
-	var fault *api.Error
-	if errors.As(err, &fault) {
+	if fault, ok := errors.AsType[*api.Error](err); ok {
 		return fault.Kind
 	}
 	return ""

@@ -64,8 +64,7 @@ func operatorTerms() api.ChangeOptions {
 
 // kindOf is the kind of an API error; empty for none.
 func kindOf(err error) api.Kind {
-	var fault *api.Error
-	if errors.As(err, &fault) {
+	if fault, ok := errors.AsType[*api.Error](err); ok {
 		return fault.Kind
 	}
 	return ""

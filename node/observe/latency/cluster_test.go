@@ -114,9 +114,10 @@ func (c *testCluster) add(configure func(*testNode)) *testNode {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	name := fmt.Sprint("n", len(c.nodes))
-	n := &testNode{c: c, Node: Node{
+	n := &testNode{
+		c:  c,
 		ID: cluster.NodeID(name), Name: name, Location: routing.LocationName("at-" + name), NameServer: true,
-	}}
+	}
 	configure(n)
 	c.nodes = append(c.nodes, n)
 	return n
@@ -279,7 +280,7 @@ func (n *testNode) Candidates(scope routing.LocationName, can members.Filter) []
 	e := members.Election{Reports: map[cluster.NodeID]members.Report{}, Now: time.Now()}
 	for _, other := range n.known() {
 		e.Nodes = append(e.Nodes, members.Registration{ID: other.ID})
-		e.Reports[other.ID] = members.Report{Report: nodereport.Report{Hash: "plan", Started: other.started}, LastSeen: n.heard[other].at}
+		e.Reports[other.ID] = members.Report{Hash: "plan", Started: other.started, LastSeen: n.heard[other].at}
 	}
 	return e.Candidates(scope, can)
 }

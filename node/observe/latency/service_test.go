@@ -14,7 +14,6 @@ import (
 	"meridian/cluster"
 	"meridian/configs"
 	"meridian/node/base/members"
-	"meridian/node/base/members/nodereport"
 	"meridian/routing/geo/rtt"
 )
 
@@ -79,7 +78,7 @@ func TestChoiceOfLearner(t *testing.T) {
 		e := members.Election{Reports: map[cluster.NodeID]members.Report{}}
 		for i, n := range test.nodes {
 			e.Nodes = append(e.Nodes, members.Registration{ID: n.ID})
-			e.Reports[n.ID] = members.Report{Report: nodereport.Report{Hash: "plan", Started: time.Unix(int64(i), 0)}}
+			e.Reports[n.ID] = members.Report{Hash: "plan", Started: time.Unix(int64(i), 0)}
 		}
 		if got, _ := test.nodes.learner(e); got.ID != test.want {
 			t.Errorf("learner of %v: got %q, want %q", test.nodes, got.ID, test.want)

@@ -41,7 +41,7 @@ func newFleet(metrics ...string) *fleet {
 	f := &fleet{Tracker: l, window: time.Minute, now: time.Unix(1_700_000_000, 0), reports: map[cluster.NodeID]members.Report{}}
 	f.follow(metrics...)
 	for _, id := range []cluster.NodeID{"a", "b"} {
-		f.nodes = append(f.nodes, members.Registration{ID: id, Place: "westus2", Node: intent.Node{State: intent.Active, Roles: []string{intent.RoleGateway}}})
+		f.nodes = append(f.nodes, members.Registration{ID: id, Place: "westus2", State: intent.Active, Roles: []string{intent.RoleGateway}})
 	}
 	return f
 }
@@ -56,9 +56,11 @@ func (f *fleet) follow(metrics ...string) {
 
 // report has a gateway send the requests since its start, and its capacity.
 func (f *fleet) report(id cluster.NodeID, requests uint64, capacity float64) {
-	r := members.Report{LastSeen: f.now, Version: cluster.Version{Major: 1, Minor: uint64(f.now.Unix())}}
-	r.Arrivals = map[string]uint64{string(stats.OutcomeHere): requests, string(stats.OutcomeStatus): 5 * requests}
-	r.Load = map[string]float64{autoscale.Capacity: capacity}
+	r := members.Report{
+		LastSeen: f.now, Version: cluster.Version{Major: 1, Minor: uint64(f.now.Unix())},
+		Arrivals: map[string]uint64{string(stats.OutcomeHere): requests, string(stats.OutcomeStatus): 5 * requests},
+		Load:     map[string]float64{autoscale.Capacity: capacity},
+	}
 	f.reports[id] = r
 }
 

@@ -10,7 +10,6 @@ import (
 	"meridian/cluster"
 	"meridian/internal/autoscale"
 	"meridian/node/base/members"
-	"meridian/node/base/members/nodereport"
 )
 
 // TestTraffic checks that counters are converted to counts per step, also across a restart, and
@@ -21,8 +20,8 @@ func TestTraffic(t *testing.T) {
 	node := members.Registration{}
 	node.ID, node.Place = "n1", "eu"
 	report := func(second int, answers, requests, errors uint64) {
-		r := members.Report{Version: cluster.Version{Minor: uint64(second) + 1}}
-		r.Report = nodereport.Report{
+		r := members.Report{
+			Version: cluster.Version{Minor: uint64(second) + 1},
 			Answers: map[string]uint64{"us": answers}, Arrivals: map[string]uint64{"here": requests, "relayed_in": 1000}, Errors: errors,
 			Load: map[string]float64{autoscale.Latency95: float64(second)},
 		}

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"meridian/cluster"
-	"meridian/cluster/intent"
 	"meridian/internal/network/dnswire"
 	"meridian/node/base/members"
 	"meridian/node/base/members/rpc"
@@ -24,7 +23,7 @@ func (loopbackPeers) ID() cluster.NodeID                        { return "self" 
 func (loopbackPeers) Gossip() map[cluster.NodeID]cluster.Member { return nil }
 
 func (loopbackPeers) Reachable() []members.Registration {
-	return []members.Registration{{ID: "other", Node: intent.Node{Name: "other"}}}
+	return []members.Registration{{ID: "other", Name: "other"}}
 }
 
 func (p loopbackPeers) Call(ctx context.Context, _ cluster.NodeID, method string, body []byte) ([]byte, error) {

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"testing"
 
-	"meridian/cluster/intent"
 	"meridian/node/base/members"
 	"meridian/node/nodetest"
 )
@@ -15,7 +14,7 @@ func TestReferencesInsideTheClusterAreIgnored(t *testing.T) {
 zone: gtm.test
 nameServers: [{name: ns1.gtm.test, addresses: [192.0.2.1]}]
 locations: [{name: westeurope, gateways: [{name: eu, addresses: [192.0.2.2]}]}]`)
-	nodes := []members.Registration{{Node: intent.Node{Gossip: "192.0.2.3:7946", LoadBalancer: "192.0.2.4:7947"}}}
+	nodes := []members.Registration{{Gossip: "192.0.2.3:7946", LoadBalancer: "192.0.2.4:7947"}}
 	var references []netip.AddrPort
 	for i := range byte(5) {
 		references = append(references, netip.AddrPortFrom(netip.AddrFrom4([4]byte{192, 0, 2, i + 1}), 53))

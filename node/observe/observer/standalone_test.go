@@ -56,7 +56,7 @@ func options(f *nodetest.Fixture, p Publisher, l *snapshot.Live) Options {
 }
 
 func TestFrozenStatusSurvivesRestart(t *testing.T) {
-	freeze := intent.Held{Value: intent.Value{Key: intent.Key{Object: "service", Property: intent.Frozen}, Text: snapshot.True}}
+	freeze := intent.Held{Object: "service", Property: intent.Frozen, Text: snapshot.True}
 	l := nodetest.Live(t, nodetest.Header+"profiles: [{name: shop, trafficRoutingMethod: Priority, endpoints: [{name: a, target: 192.0.2.1}]}]", freeze)
 	l.Statuses = map[healthprobe.TargetID]healthprobe.Decision{"shop/a": {Health: routing.Down, Failing: true}}
 	dir, p := t.TempDir(), &recordingPublisher{}

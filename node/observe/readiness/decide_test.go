@@ -134,7 +134,7 @@ func TestHistory(t *testing.T) {
 // A gateway with an expired certificate stands aside only for one that has a valid certificate.
 func TestExpiredCertificate(t *testing.T) {
 	const key = "certificate/www.example.com"
-	r := members.Registration{Node: intent.Node{Name: "b", State: intent.Active, Roles: []string{intent.RoleGateway}}}
+	r := members.Registration{Name: "b", State: intent.Active, Roles: []string{intent.RoleGateway}}
 	expiredFile := []nodereport.OwnProblem{{Code: "certificate_expired", Subject: "certificate//etc/tls.crt"}}
 	for name, tt := range map[string]struct {
 		readiness nodereport.Readiness
@@ -145,7 +145,7 @@ func TestExpiredCertificate(t *testing.T) {
 		"expired too":                {nodereport.Readiness{Missing: []nodereport.Need{{Key: key}}}, expiredFile, false},
 		"an unused file has expired": {nodereport.Readiness{}, expiredFile, true},
 	} {
-		report := members.Report{Report: nodereport.Report{Term: 1, Seq: 5, Hash: "5", Readiness: tt.readiness, Own: tt.own}}
+		report := members.Report{Term: 1, Seq: 5, Hash: "5", Readiness: tt.readiness, Own: tt.own}
 		self := nodeWith("a", lacking(Need{Key: key, Scope: Gateway}))
 		if got := decide(Gateway, self, []*node{describePeer(r, &report, nil)}); (got.Text != "") != tt.aside {
 			t.Errorf("%s: got the reason %q, want standing aside to be %t", name, got.Text, tt.aside)

@@ -200,7 +200,7 @@ func collect(problems []api.Problem) (all []*cause) {
 	for i := range problems {
 		p := &problems[i]
 		if byID[p.Cause] == nil {
-			byID[p.Cause] = &cause{Cause: api.Cause{ID: p.Cause, Severity: p.Severity}}
+			byID[p.Cause] = &cause{ID: p.Cause, Severity: p.Severity}
 			all = append(all, byID[p.Cause])
 		}
 		byID[p.Cause].problems = append(byID[p.Cause].problems, p)

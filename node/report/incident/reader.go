@@ -167,7 +167,7 @@ func (s selection) readNodes(ctx context.Context, nodes []string, sources [2]sou
 					err = panics.Error("reading traffic counts panicked", cause)
 				}
 			}()
-			out[i] = &series{selection: s, node: node, columns: map[string][]float64{}, Coverage: drill.Coverage{Profiles: map[string]*drill.Tally{}}}
+			out[i] = &series{selection: s, node: node, columns: map[string][]float64{}, Profiles: map[string]*drill.Tally{}}
 			out[i].fill(ctx, sources[0])
 			out[i].fill(ctx, sources[1])
 			return nil

@@ -67,7 +67,7 @@ func (n *Notifier) causesOf(l *snapshot.Live, s *observation, open map[string]No
 	t.seen = seen
 	for _, id := range slices.Compact(slices.Sorted(maps.Values(t.covered))) {
 		if earlier, isOpen := open[causeKey(id)]; isOpen && members[id] == nil {
-			out = append(out, problem{Problem: api.Problem{Severity: earlier.Severity}, cause: id, waits: true, outages: earlier.Outages})
+			out = append(out, problem{Severity: earlier.Severity, cause: id, waits: true, outages: earlier.Outages})
 		}
 	}
 	return out
@@ -128,8 +128,8 @@ func (t *causeTracker) waits(now time.Time, age time.Duration, id string, proble
 // causeProblem converts a cause.
 func causeProblem(c *api.Cause, members []*problem) problem {
 	p := problem{
-		Problem: api.Problem{Severity: c.Severity, Code: c.Code, Subject: c.Subject, Text: c.Text},
-		cause:   c.ID, summary: c.Summary, location: members[0].location,
+		Severity: c.Severity, Code: c.Code, Subject: c.Subject, Text: c.Text,
+		cause: c.ID, summary: c.Summary, location: members[0].location,
 	}
 	if len(c.Locations) == 1 {
 		p.location = c.Locations[0]

@@ -125,7 +125,7 @@ func TestCauseThatGrowsIsAnnouncedAgain(t *testing.T) {
 		return problem{Problem: api.NewProblem(catalogue.TargetDown, "target/"+location, "down"), location: location}
 	}
 	outage := func(name string) problem {
-		return problem{Problem: api.Problem{Severity: critical, Code: catalogue.TargetDown, Subject: "profile/" + name}}
+		return problem{Severity: critical, Code: catalogue.TargetDown, Subject: "profile/" + name}
 	}
 	for name, tt := range map[string]struct {
 		kind         string

@@ -22,8 +22,8 @@ import (
 func down(name string) problem {
 	subject, text := "target/shop/"+name, "shop/"+name+" is down"
 	return problem{
-		Problem: api.Problem{Severity: "warning", Code: "target_down", Subject: subject, Text: text},
-		cause:   subject, summary: text, verdicts: true,
+		Severity: "warning", Code: "target_down", Subject: subject, Text: text,
+		cause: subject, summary: text, verdicts: true,
 	}
 }
 

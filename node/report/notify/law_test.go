@@ -156,7 +156,7 @@ func (w *pagedWorld) receiveAlert(body []byte) {
 		}
 	}
 	if a.Payload.Severity == critical {
-		for _, word := range strings.Fields(strings.Join(slices.Concat(a.Payload.Details.Lines, a.Payload.Details.Subjects), " ")) {
+		for word := range strings.FieldsSeq(strings.Join(slices.Concat(a.Payload.Details.Lines, a.Payload.Details.Subjects), " ")) {
 			w.alerts[a.DedupKey][strings.TrimPrefix(word, "node/eu/")] = true
 		}
 	}

@@ -67,9 +67,9 @@ func (n *Notifier) clusterProblems(ctx context.Context, l *snapshot.Live, now ti
 			}
 		}
 		for _, p := range own { // announceable skips the duplicates
-			out = append(out, problem{Problem: api.Problem{
-				Severity: p.Severity, Code: p.Code, Subject: "node/" + r.Name + "/" + p.Subject, Text: r.Name + ": " + p.Text,
-			}, location: string(r.Place), ownSubject: p.Subject})
+			out = append(out, problem{
+				Severity: p.Severity, Code: p.Code, Subject: "node/" + r.Name + "/" + p.Subject, Text: r.Name + ": " + p.Text, location: string(r.Place), ownSubject: p.Subject,
+			})
 		}
 	}
 	for _, p := range common {

@@ -13,7 +13,7 @@ import (
 // parseSigningKeys parses the space-separated keys that sign webhook messages.
 func parseSigningKeys(text string) ([][]byte, error) {
 	var out [][]byte
-	for _, word := range strings.Fields(text) {
+	for word := range strings.FieldsSeq(text) {
 		key := textfile.ParseKey(word, 24, 32, 48, 64)
 		if key == nil {
 			return nil, errors.New("the receiver's secret is not a valid signing key; it must be 24, 32, 48 or 64 bytes, encoded as base64 or hexadecimal")

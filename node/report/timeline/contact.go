@@ -117,8 +117,8 @@ func (s *silence) observe(n Network, hasMajority bool) {
 
 func (t *Timeline) recordSilence(now time.Time, location string, s *silence) {
 	r := &record{
-		scope: scope{Subject: "location/" + location, Locations: []string{location}},
-		Kind:  contactKind, At: s.since.UTC(), Standing: s.standing(now), Home: t.locationOf(t.opts.Node),
+		Subject: "location/" + location, Locations: []string{location},
+		Kind: contactKind, At: s.since.UTC(), Standing: s.standing(now), Home: t.locationOf(t.opts.Node),
 		Text: fmt.Sprintf("node %s had no contact with %s for %s", t.opts.Node, location, now.Sub(s.since).Round(time.Second)),
 	}
 	r.Quiet = cmp.Or(s.firstArrival, now).Sub(s.since)

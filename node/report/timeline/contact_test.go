@@ -9,7 +9,7 @@ import (
 func marked(us standing, records ...*record) *occurrence {
 	start := time.Unix(1000, 0)
 	s := &search{silences: []*record{{
-		scope: scope{Locations: []string{"eu"}}, node: "us", Standing: us, At: start, recorded: start.Add(time.Minute),
+		Locations: []string{"eu"}, node: "us", Standing: us, At: start, recorded: start.Add(time.Minute),
 	}}}
 	for _, r := range records {
 		r.recorded = start.Add(10 * time.Second)
@@ -30,7 +30,7 @@ func TestOwnViewOfOwnLocation(t *testing.T) {
 		{"target_down", "target/pay/eu", alone, false},
 		{"backend_down", "backend/pay", withMajority, false},
 	} {
-		r := &record{scope: scope{Subject: tt.subject, Locations: []string{"eu"}}, Kind: tt.kind, node: "eu", Standing: alone}
+		r := &record{Subject: tt.subject, Locations: []string{"eu"}, Kind: tt.kind, node: "eu", Standing: alone}
 		if got := marked(tt.others, r).ownView; got != tt.want {
 			t.Errorf("%+v: got %t", tt, got)
 		}

@@ -39,7 +39,7 @@ func newTestCluster(t testing.TB, services int) *testCluster {
 	}
 	live := nodetest.Live(t, document)
 	c := &testCluster{t: t, start: time.Now().Add(-retention).Truncate(time.Second), nodes: map[string]*Timeline{}}
-	for _, name := range strings.Fields("a b c d e") {
+	for name := range strings.FieldsSeq("a b c d e") {
 		store := history.New(history.Options{Node: name, Dir: t.TempDir(), MaxBytes: 180 << 20, Retention: retention, Logger: slog.New(slog.DiscardHandler)})
 		store.Start()
 		t.Cleanup(func() { store.Stop(context.Background()) })

@@ -12,7 +12,7 @@ import (
 
 func activation(profile, location string, id intent.ID) intent.Held {
 	key := intent.Key{Object: intent.ProfileActivationObject(profile), Property: intent.ActiveLocation}
-	return intent.Held{Value: intent.Value{Key: key, ID: id, Text: location, By: "token:alice"}}
+	return intent.Held{Key: key, ID: id, Text: location, By: "token:alice"}
 }
 
 func TestActivationsAreReported(t *testing.T) {

@@ -15,7 +15,7 @@ func TestLiveCapacity(t *testing.T) {
 	gossip := map[cluster.NodeID]cluster.Member{}
 	add := func(location routing.LocationName, role string, state intent.NodeState, m cluster.Member) {
 		id := cluster.NodeID(fmt.Sprint("node", len(all)))
-		all = append(all, members.Registration{ID: id, Place: location, Node: intent.Node{Roles: []string{role}, State: state}})
+		all = append(all, members.Registration{ID: id, Place: location, Roles: []string{role}, State: state})
 		gossip[id] = m
 	}
 	alive := cluster.Member{State: cluster.Alive}

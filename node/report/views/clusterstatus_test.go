@@ -14,8 +14,8 @@ import (
 
 func TestLoadBalancerProblems(t *testing.T) {
 	nodes := []members.Registration{
-		{Node: intent.Node{Name: "eu-1", State: intent.Active, LoadBalancer: "eu:7946"}},
-		{Node: intent.Node{Name: "eu-2", State: intent.Active, LoadBalancer: "typo:7946"}},
+		{Name: "eu-1", State: intent.Active, LoadBalancer: "eu:7946"},
+		{Name: "eu-2", State: intent.Active, LoadBalancer: "typo:7946"},
 	}
 	failed := map[string]error{"typo:7946": errors.New("no such host"), "unused:7946": errors.New("timeout")}
 	var got []api.Problem

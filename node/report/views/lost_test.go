@@ -90,7 +90,7 @@ profiles:
     endpoints: [{name: w1, target: 192.0.2.10}, {name: e1, target: 192.0.2.20}]
 `, nil)
 	key := intent.Key{Object: intent.LocationObject("westus2"), Property: intent.DisableGateway, Layer: intent.Drill}
-	outcome := intent.Fold(l.FoldInput([]intent.Held{{Value: intent.Value{Key: key, Text: "drain", For: time.Hour}}}))
+	outcome := intent.Fold(l.FoldInput([]intent.Held{{Key: key, Text: "drain", For: time.Hour}}))
 	down, up := healthprobe.Decision{Health: routing.Down}, healthprobe.Decision{Health: routing.Up}
 	l.Folding = l.Generation.Fold(&outcome, map[healthprobe.TargetID]healthprobe.Decision{
 		"@westus2/w1/192.0.2.10": down, "shop/w1": down, "@westeurope/e1/192.0.2.20": up, "shop/e1": up,

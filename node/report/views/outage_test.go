@@ -140,7 +140,7 @@ func TestUnresponsiveBackends(t *testing.T) {
 			b.Node = "one"
 			all.Breakers = append(all.Breakers, b)
 		}
-		h := members.Report{Report: nodereport.Report{Unresponsive: c.unresponsive}, LastSeen: now}
+		h := members.Report{Unresponsive: c.unresponsive, LastSeen: now}
 		got := outages(service, all, map[string]map[string]nodereport.Unreachable{"one": inspection.UnresponsiveIn(&h, now)}, now)
 		if diff := cmp.Diff(c.want, got); diff != "" {
 			t.Errorf("%s: -want +got:\n%s", c.name, diff)

@@ -62,9 +62,10 @@ func newWorld() *world {
 		netip.MustParseAddr(ownAddress), netip.MustParseAddr(backupAddress), netip.MustParseAddr(sharedAddress),
 	}
 	node := func(name string, at routing.LocationName, gossip, gateway string) members.Registration {
-		return members.Registration{ID: cluster.NodeID(name), Place: at, Node: intent.Node{
+		return members.Registration{
+			ID: cluster.NodeID(name), Place: at,
 			Name: name, State: intent.Active, Gossip: gossip, Gateways: []string{gateway}, Routed: routed,
-		}}
+		}
 	}
 	return &world{document: locations, nodes: []members.Registration{
 		node("us", "westus2", "192.0.2.1:7946", ownAddress), node("eu", "westeurope", "192.0.2.2:7946", backupAddress),
@@ -84,7 +85,7 @@ func (w *world) Reports() map[cluster.NodeID]members.Report {
 
 func (w *world) disable(location string) {
 	key := intent.Key{Object: intent.LocationObject(location), Property: intent.DisableGateway}
-	w.overrides = append(w.overrides, intent.Held{Value: intent.Value{Key: key, Text: snapshot.True}})
+	w.overrides = append(w.overrides, intent.Held{Key: key, Text: snapshot.True})
 }
 
 func (w *world) routes(t *testing.T) *Routes {
@@ -196,9 +197,9 @@ func TestProbeAddress(t *testing.T) {
 	)
 	w := newWorld()
 	w.nodes[1].Routed = append(w.nodes[1].Routed, netip.MustParseAddr(other))
-	w.nodes = append(w.nodes, members.Registration{Node: intent.Node{
+	w.nodes = append(w.nodes, members.Registration{
 		Name: "jp", Gossip: "[2001:db8::3]:7946", Gateways: []string{other, "198.18.4.10"},
-	}})
+	})
 	r := w.routes(t)
 	for _, tt := range []struct {
 		check         healthprobe.Check

@@ -50,7 +50,7 @@ func (in *Inspector) allOutliers() (out []nodereport.Outlier) {
 // OutlierProblems returns one problem for each backend that is an outlier at some gateway.
 func (in *Inspector) OutlierProblems(now time.Time) (out []api.Problem) {
 	reports := in.opts.Peers.Reports()
-	reports[in.opts.Peers.ID()] = members.Report{Report: nodereport.Report{Outliers: in.allOutliers()}, LastSeen: now}
+	reports[in.opts.Peers.ID()] = members.Report{Outliers: in.allOutliers(), LastSeen: now}
 	listed := map[string]bool{}
 	for _, r := range in.opts.Peers.Registered() {
 		h := reports[r.ID]

@@ -15,7 +15,7 @@ import (
 // TestBreakerNews checks how a report is described, depending on its age and content.
 func TestBreakerNews(t *testing.T) {
 	now := time.Unix(1_700_000_000, 0)
-	row := breaker.EncodeRow([]breaker.Entry{{Backend: "b", Status: breaker.Status{State: breaker.HalfOpen, Since: now.Add(-time.Minute)}}}, breaker.MaxRow, now)
+	row := breaker.EncodeRow([]breaker.Entry{{Backend: "b", State: breaker.HalfOpen, Since: now.Add(-time.Minute)}}, breaker.MaxRow, now)
 	for _, tt := range []struct {
 		name    string
 		report  []byte
@@ -28,7 +28,7 @@ func TestBreakerNews(t *testing.T) {
 		{"nothing", nil, 0, 0, "not reported"},
 		{"of another version", []byte{9}, 0, 0, "unknown format"},
 	} {
-		h := members.Report{Report: nodereport.Report{Breakers: tt.report}, LastSeen: now.Add(-tt.age)}
+		h := members.Report{Breakers: tt.report, LastSeen: now.Add(-tt.age)}
 		news, open := breakersIn(&h, now, true)
 		if news.Shown != tt.shown || len(open) != tt.shown || !strings.Contains(news.Problem, tt.problem) || (tt.problem == "") != (news.Problem == "") {
 			t.Errorf("%s: got %+v and %d, want %d shown, problem %q", tt.name, news, len(open), tt.shown, tt.problem)

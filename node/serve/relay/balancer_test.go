@@ -21,9 +21,10 @@ func (p onePeer) Reachable() []members.Registration { return []members.Registrat
 // A gateway without a plan passes its probes if it claims that others serve its address.
 func TestReplacedNodeIsNoSibling(t *testing.T) {
 	for name, want := range map[string]bool{"node-2": true, nodetest.Name: false} {
-		peer := members.Registration{Place: nodetest.Location, Node: intent.Node{
-			Name: name, State: intent.Active, Roles: []string{intent.RoleGateway}, GatewayPort: 80,
-		}}
+		peer := members.Registration{
+			Place: nodetest.Location,
+			Name:  name, State: intent.Active, Roles: []string{intent.RoleGateway}, GatewayPort: 80,
+		}
 		_, got := New(Options{
 			Node: nodetest.Name, Location: nodetest.Location, Config: &nodefile.Gateway{},
 			Live: func() *snapshot.Live { return nil }, Peers: onePeer{nodetest.New(t).Members, peer},

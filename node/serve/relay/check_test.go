@@ -32,7 +32,7 @@ func (*fakeRelays) Registered() []members.Registration {
 	gatewayNode := func(name string, location routing.LocationName) members.Registration {
 		return members.Registration{
 			ID: cluster.NodeID(name), Place: location,
-			Node: intent.Node{Name: name, State: intent.Active, Roles: []string{intent.RoleGateway}},
+			Name: name, State: intent.Active, Roles: []string{intent.RoleGateway},
 		}
 	}
 	return []members.Registration{

@@ -76,7 +76,7 @@ func routerAt(l *snapshot.Live, here string, leaving bool) *Router {
 
 // override returns an operator's override, or that of a drill if mode is set.
 func override(o intent.Object, p intent.Property, text, mode string) intent.Held {
-	h := intent.Held{Value: intent.Value{Key: intent.Key{Object: o, Property: p}, Text: text}}
+	h := intent.Held{Object: o, Property: p, Text: text}
 	if mode != "" {
 		h.Layer, h.For, h.Detail = intent.Drill, 1<<50, fmt.Appendf(nil, `{"id":"d","mode":%q}`, mode)
 	}

@@ -23,7 +23,7 @@ locations:
 `
 
 func disable(location string) intent.Held {
-	return intent.Held{Value: intent.Value{Key: intent.Key{Object: intent.LocationObject(location), Property: intent.DisableGateway}, Text: snapshot.True}}
+	return intent.Held{Object: intent.LocationObject(location), Property: intent.DisableGateway, Text: snapshot.True}
 }
 
 func TestArrive(t *testing.T) {

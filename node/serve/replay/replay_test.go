@@ -317,8 +317,8 @@ func fill(v reflect.Value, set func() bool) {
 	case v.Type() == reflect.TypeFor[netip.Addr]():
 		v.Set(reflect.ValueOf(netip.MustParseAddr("192.0.2.99")))
 	case kind == reflect.Struct:
-		for i := range v.NumField() {
-			fill(v.Field(i), set)
+		for _, field := range v.Fields() {
+			fill(field, set)
 		}
 	case kind == reflect.Pointer:
 		v.Set(reflect.New(v.Type().Elem()))

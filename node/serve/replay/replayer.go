@@ -147,7 +147,7 @@ func (r *Replayer) replayAll(ctx context.Context, q *query) (groups []*group, _ 
 		}
 		g := &group{}
 		if err := r.replay(ctx, q, servers[name], g); err != nil {
-			g = &group{ResolveGroup: api.ResolveGroup{Status: api.ServerUnknown, Plan: g.Plan, Notes: []string{err.Error()}}}
+			g = &group{Status: api.ServerUnknown, Plan: g.Plan, Notes: []string{err.Error()}}
 		}
 		i := slices.IndexFunc(groups, g.agrees)
 		if i < 0 {

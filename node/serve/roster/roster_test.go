@@ -81,7 +81,7 @@ func TestLeave(t *testing.T) {
 		intent.RoleDNS:     slices.Concat(withdraw, []string{"close listeners", "shutdown"}),
 	} {
 		f, rec := nodetest.New(t), &recorder{live: live}
-		r := New(options(f, rec, members.Registration{Node: intent.Node{State: intent.Active, Roles: []string{role}}}))
+		r := New(options(f, rec, members.Registration{State: intent.Active, Roles: []string{role}}))
 		if r.Leave(t.Context()); len(rec.calls) > 0 {
 			t.Errorf("before Join: got calls %q, want none", rec.calls)
 		}

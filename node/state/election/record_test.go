@@ -65,7 +65,7 @@ func TestFailoverOfAnEarlierReleaseDeposes(t *testing.T) {
 	s := newSim(t, 1, 1, 1)
 	for _, n := range s.nodes {
 		n.view.ManualFailback = true
-		n.saved[testProfile] = Saved{Record: Record{Term: 2, Location: "b", Previous: "a", Cause: CauseDown}, Clear: true}
+		n.saved[testProfile] = Saved{Term: 2, Location: "b", Previous: "a", Cause: CauseDown, Clear: true}
 		s.start(n)
 	}
 	s.expect(stopTime, "b", "b")

@@ -194,7 +194,7 @@ func TestOverridesDoNotWaitForARebuild(t *testing.T) {
 		s.SetLearned(preferring("westeurope", 10))
 		s.expect("during the rebuild", inUS)
 
-		disabled := intent.Held{Value: intent.Value{Key: intent.Key{Object: intent.EndpointObject("shop", "us"), Property: intent.EndpointStatus}, Text: snapshot.Disabled}}
+		disabled := intent.Held{Object: intent.EndpointObject("shop", "us"), Property: intent.EndpointStatus, Text: snapshot.Disabled}
 		s.wait(func(p *Publisher) {
 			p.hooks.Overrides = func() []intent.Held { return []intent.Held{disabled} }
 			p.dirty = true

@@ -60,7 +60,7 @@ profiles:
 				if tc.stops {
 					key := intent.Key{Object: intent.ServiceObject, Property: intent.SteeringStopped}
 					s.wait(func(p *Publisher) {
-						overrides, p.dirty = []intent.Held{{Value: intent.Value{Key: key, Text: "true"}}}, true
+						overrides, p.dirty = []intent.Held{{Key: key, Text: "true"}}, true
 					})
 					if warming := s.Load().Warming; len(warming) > 0 {
 						t.Errorf("%s: got the warm-ups %v, want none", name, warming)

@@ -69,7 +69,7 @@ func TestExclusion(t *testing.T) {
 		var overrides []intent.Held
 		if f := strings.Fields(tt.override); len(f) > 0 {
 			key := intent.Key{Object: intent.Object(f[0]), Property: intent.Property(f[1])}
-			overrides = append(overrides, intent.Held{Value: intent.Value{Key: key, ID: intent.ID{Time: 1}, Text: f[2]}})
+			overrides = append(overrides, intent.Held{Key: key, ID: intent.ID{Time: 1}, Text: f[2]})
 		} else {
 			before.Active = snapshot.ActiveLocations{"pay": {Location: "westus", Deposed: "eastus"}}
 		}

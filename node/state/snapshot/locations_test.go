@@ -11,10 +11,10 @@ import (
 // Gateways call Assess for every request.
 func TestAssessDoesNotAllocate(t *testing.T) {
 	l := served(t, compiled(t, slowDocument, nil))
-	l = l.WithOverrides(l.FoldInput([]intent.Held{{Value: intent.Value{
-		Key:  intent.Key{Object: intent.LocationObject("westus2"), Property: intent.DisableGateway, Layer: intent.Drill},
+	l = l.WithOverrides(l.FoldInput([]intent.Held{{
+		Object: intent.LocationObject("westus2"), Property: intent.DisableGateway, Layer: intent.Drill,
 		Text: True, For: intent.MaxFor, Detail: []byte(`{"mode":"outage"}`),
-	}}}))
+	}}))
 	l.Snapshot = l.Folding.Snapshot()
 	l.CacheAssessments()
 	for name, want := range map[routing.LocationName]drill.Mode{"westus2": drill.Outage, "westeurope": ""} {

@@ -134,8 +134,7 @@ func (w *whole) RoundTrip(r *http.Request) (*http.Response, error) {
 		r.Host = r.URL.Host
 	}
 	res, err := w.target.Do(r, &backend.Call{})
-	var failed *backend.AttemptError
-	if errors.As(err, &failed) {
+	if failed, ok := errors.AsType[*backend.AttemptError](err); ok {
 		return nil, failed.Err
 	}
 	return res, err

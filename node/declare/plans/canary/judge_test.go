@@ -111,8 +111,8 @@ func TestRepairIsNotHeld(t *testing.T) {
 }
 
 func TestEvidenceIsDescribedAsASample(t *testing.T) {
-	j := judge{before: period{reading{Counts: success.Counts{Succeeded: 600}}, 30}}
-	now := reading{at: j.start.at.Add(time.Second), Counts: success.Counts{Failed: 20}}
+	j := judge{before: period{reading{Succeeded: 600}, 30}}
+	now := reading{at: j.start.at.Add(time.Second), Failed: 20}
 	got := j.evidence(now, false)
 	if !strings.HasPrefix(got, "20 of 20 sampled requests") || !strings.Contains(got, "may have seen more failures") {
 		t.Errorf("got %q, want the counts described as a sample", got)

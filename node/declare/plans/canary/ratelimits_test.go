@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"meridian/gateway/policy/limit"
-	"meridian/internal/success"
 )
 
 func TestOnlyANewAndTightLimitHoldsAPlan(t *testing.T) {
@@ -26,7 +25,7 @@ func TestOnlyANewAndTightLimitHoldsAPlan(t *testing.T) {
 		"requests were limited": {share: 0.9, limitedBefore: 20},
 		"a scanner was limited": {share: 0.9, limitedBefore: 1, held: true},
 	} {
-		usual := reading{Counts: success.Counts{Succeeded: 100}, limited: tt.limitedBefore}
+		usual := reading{Succeeded: 100, limited: tt.limitedBefore}
 		before := judges{{}: {before: period{reading: usual}}}
 		if got := tightLimit(perMinute(100, tt.share), tt.control, before); (got != "") != tt.held {
 			t.Errorf("%s: got %q, want held %t", name, got, tt.held)

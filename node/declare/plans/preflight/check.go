@@ -108,7 +108,7 @@ func (c *Checker) Probe(ctx context.Context, before, next *snapshot.Generation, 
 	if preview && !c.opts.IsAdmin(ctx) || len(c.replacements(before, next, findUnchanged(before, next))) == 0 {
 		return nil
 	}
-	nodes := append(c.opts.Members.Reachable(), members.Registration{Node: intent.Node{Name: c.opts.Node.Name}})
+	nodes := append(c.opts.Members.Reachable(), members.Registration{Name: c.opts.Node.Name})
 	responses := c.askAll(ctx, nodes, before, next, request{Probes: true, Secrets: !preview})
 	return violations(responses, catalogue.CheckProbes, "make a working service fail its health checks")
 }
@@ -160,7 +160,7 @@ func (c *Checker) gateways() []members.Registration {
 		return !r.Has(intent.RoleGateway) || r.State != intent.Active
 	})
 	if n := c.opts.Node; n.Gateway != nil {
-		all = append(all, members.Registration{Node: intent.Node{Name: n.Name}, Place: n.Location})
+		all = append(all, members.Registration{Name: n.Name, Place: n.Location})
 	}
 	l := c.opts.Live()
 	serving := slices.DeleteFunc(slices.Clone(all), func(r members.Registration) bool { return !inService(l, r.Place) })

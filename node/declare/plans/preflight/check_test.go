@@ -45,7 +45,7 @@ type fakeMembers struct {
 }
 
 func (fakeMembers) Reachable() []members.Registration {
-	return []members.Registration{{ID: "eu", Place: "westeurope", Node: intent.Node{Name: "eu-1", State: intent.Active, Roles: []string{intent.RoleGateway}}}}
+	return []members.Registration{{ID: "eu", Place: "westeurope", Name: "eu-1", State: intent.Active, Roles: []string{intent.RoleGateway}}}
 }
 
 func (m fakeMembers) CallAlive(ctx context.Context, _ cluster.NodeID, method string, body []byte) ([]byte, error) {
@@ -93,7 +93,7 @@ func TestCheck(t *testing.T) {
 	} {
 		var overrides []intent.Held
 		if tt.peer == "disabled" {
-			overrides = []intent.Held{{Value: intent.Value{Key: intent.Key{Object: intent.LocationObject("westeurope"), Property: intent.DisableGateway}, Text: snapshot.True}}}
+			overrides = []intent.Held{{Object: intent.LocationObject("westeurope"), Property: intent.DisableGateway, Text: snapshot.True}}
 		}
 		l, peer := nodetest.Live(t, fmt.Sprintf(document, tt.before), overrides...), rpc.Mux{}
 		checker := func(name string, at routing.LocationName, m members.Peers) *Checker {

@@ -85,8 +85,10 @@ func (t *Tracker) queryTraffic(ctx context.Context, keys []plandiff.TrafficKey) 
 	others := slices.DeleteFunc(m.Others(), func(r members.Registration) bool {
 		return !r.Has(intent.RoleDNS) && !r.Has(intent.RoleGateway)
 	})
-	self := members.Registration{ID: m.ID()}
-	self.Name = t.opts.Node
+	self := members.Registration{
+		ID:   m.ID(),
+		Name: t.opts.Node,
+	}
 	replies, failed := members.CallAll(ctx, m, append(others, self), callUsed, keys, queryTimeout, t.handleUsed)
 	seen := traffic{used: working(keys, slices.Collect(maps.Values(replies)))}
 	seen.dns.add(t.opts.DNS, failed[self.Name] == nil)

@@ -15,8 +15,8 @@ import (
 func TestTrafficExpires(t *testing.T) {
 	tracker, start := &Tracker{last: map[plandiff.TrafficKey]time.Time{}}, time.Unix(1e9, 0)
 	listeners := []l4.ListenerStatus{
-		{Name: "open", Counts: l4.Counts{Open: 1}},
-		{Name: "ended", Counts: l4.Counts{Outcomes: map[l4.Outcome]uint64{"here": 1}}},
+		{Name: "open", Open: 1},
+		{Name: "ended", Outcomes: map[l4.Outcome]uint64{"here": 1}},
 		{Name: "unused"},
 	}
 	tracker.record(start, []plandiff.TrafficKey{plandiff.APITraffic("orders", "")}, nil, listeners)
