@@ -37,7 +37,7 @@ func newTranslator(t *Template, unescape func(string) string) *translator {
 	const operand = `((?:[\w.-]|\[[^\[\]]*\])+)`
 	return &translator{
 		template: t, unescape: unescape, filters: allFilters(),
-		names:       regexp.MustCompile(quoted + `|\|\s*([\w-]+)|\.\.|\.?[\w-]+`),
+		names:       regexp.MustCompile(quoted + `|\|\s*([\w-]+)|,\s*([\w-]+\??):|\.\.|\.?[\w-]+`),
 		inequality:  regexp.MustCompile(quoted + `|(?:^|\s)` + operand + `\s*([<>]=?)\s*` + operand + `(?:\s|$)`),
 		selector:    regexp.MustCompile(`^(?:\.([\pL\pM\pN_-]+\??)|\[\s*(?:"([^"\\]*)"|'([^'\\]*)')\s*\])`),
 		emptyTest:   regexp.MustCompile(quoted + `|((?:[\w.-]|\[[^\]]*\])+)\s*([=!]=)\s*(?:empty|blank)\b`),
@@ -124,6 +124,9 @@ func (t *translator) arguments(args string) (string, error) {
 	})
 	t.noteReads(args)
 	for _, m := range t.names.FindAllStringSubmatch(args, -1) {
+		if m[2] != "" { // the library would pass it as a map
+			return "", fmt.Errorf("the named argument %q is not supported; filters take their arguments in order", m[2])
+		}
 		name := m[1]
 		if name == "" {
 			continue

@@ -132,6 +132,7 @@ func TestSyntaxErrors(t *testing.T) {
 		`{% render "a" %}`:               `the tag "render" is not supported`,
 		`{% step -1 %}`:                  `the tag "step" is not supported`,
 		`{{ a | upcase }}`:               `unknown filter "upcase"`,
+		`{{ a | Default: 1, k: 2 }}`:     `the named argument "k" is not supported`,
 		`{{ a b }}`:                      `syntax error in "a b"`,
 		`{% if a %}`:                     `unterminated "if" block`,
 		`{% raw %}`:                      "endraw",
