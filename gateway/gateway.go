@@ -197,15 +197,16 @@ func (g *Gateway) newFrontend(ctx context.Context, l net.Listener, config Listen
 	protocols.SetHTTP2(true)
 	protocols.SetUnencryptedHTTP2(!secure && !relays)
 	f := &frontend{listener: g.conns.Listen(l, config.AcceptProxy), tls: secure, server: &http.Server{
-		Handler:           g.handler(relays),
-		Protocols:         protocols,
-		ReadHeaderTimeout: limits.Header,
-		IdleTimeout:       limits.Idle,
-		MaxHeaderBytes:    limits.HeaderBytes,
-		ErrorLog:          panics.ServerLog(g.log),
-		BaseContext:       func(net.Listener) context.Context { return ctx },
-		ConnContext:       clientconn.NewContext,
-		ConnState:         g.trackConn,
+		Handler:             g.handler(relays),
+		Protocols:           protocols,
+		ReadHeaderTimeout:   limits.Header,
+		IdleTimeout:         limits.Idle,
+		MaxHeaderBytes:      limits.HeaderBytes,
+		MaxHeaderValueCount: limits.HeaderBytes, // only the size is limited; in HTTP/2, each cookie is a value
+		ErrorLog:            panics.ServerLog(g.log),
+		BaseContext:         func(net.Listener) context.Context { return ctx },
+		ConnContext:         clientconn.NewContext,
+		ConnState:           g.trackConn,
 		// The gateway pings an HTTP/2 client that has been silent for half of gateway.limits.stallTimeout.
 		HTTP2: &http.HTTP2Config{
 			MaxConcurrentStreams: limits.Streams,

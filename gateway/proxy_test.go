@@ -194,6 +194,23 @@ func TestNoBody(t *testing.T) {
 
 // TestResponseHeaders checks that hop-by-hop response headers and those that Connection
 // lists are removed, except for headers that identify the gateway.
+// TestManyHeaderValues checks that only the size of a request's headers is limited.
+func TestManyHeaderValues(t *testing.T) {
+	const count = 600
+	_, url := served(t, answers(func() *http.Response {
+		return &http.Response{StatusCode: 200, Header: http.Header{}, ContentLength: 2, Body: io.NopCloser(strings.NewReader("ok"))}
+	}))
+	for name, client := range clients(t) {
+		req, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, url, nil)
+		for range count {
+			req.Header.Add("X-A", "1")
+		}
+		if res, body := do(t, client, req); body != "ok" {
+			t.Errorf("%s: got status %d for %d values, want the backend's response", name, res.StatusCode, count)
+		}
+	}
+}
+
 func TestResponseHeaders(t *testing.T) {
 	shared := http.Header{
 		"Connection": {"X-Secret, Via, Meridian-Reason"}, "X-Secret": {"1"}, "Keep-Alive": {"timeout=5"}, "Proxy-Authenticate": {"Basic"}, "Upgrade": {"h2c"},

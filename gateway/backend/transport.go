@@ -130,7 +130,7 @@ func (o *origin) newTransport(a *address, v httpVersion) http.RoundTripper {
 			plain.tls.NextProtos = []string{"http/1.1"}
 			options.DialHTTP1 = plain.dial
 		}
-	case o.config.absoluteForm():
+	case o.config.absoluteForm() && v != http2: // the dialer reaches the proxy anyway, and net/http would use HTTP/1.1
 		options.Proxy = o.config.proxy
 	}
 	if grpc {

@@ -369,6 +369,24 @@ func TestProxy(t *testing.T) {
 	}
 }
 
+// TestProxyWithHTTP2 checks that an http backend's httpVersion also applies to its proxy.
+func TestProxyWithHTTP2(t *testing.T) {
+	proxy := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Seen", r.Proto+" "+r.Host)
+	}))
+	proxy.Config.Protocols = new(http.Protocols)
+	proxy.Config.Protocols.SetHTTP1(true)
+	proxy.Config.Protocols.SetUnencryptedHTTP2(true)
+	proxy.Start()
+	t.Cleanup(proxy.Close)
+	one := single(t, "a", "http://plain.example", nil)
+	one.Proxy, one.HTTPVersion = at(t, proxy.URL), "2"
+	h := header(t, alone(t, backend.Options{}, one), get(t, "/"), &backend.Call{})
+	if got, want := h.Get("Seen"), "HTTP/2.0 plain.example"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 // TestBodyGoesToTheNextAddress checks that an unread body is sent to the next address
 // after a refused connection, for any method.
 func TestBodyGoesToTheNextAddress(t *testing.T) {

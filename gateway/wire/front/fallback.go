@@ -88,11 +88,12 @@ type replayConn struct {
 	hijacked     atomic.Bool
 	unread       []byte
 	headDeadline time.Time   // deadline for the head of the request in unread
-	headDone     atomic.Bool // headDeadline no longer applies
+	reading      atomic.Bool // net/http has begun to read that head
 }
 
 // Read implements net.Conn.
 func (c *replayConn) Read(p []byte) (int, error) {
+	c.reading.Store(true)
 	if len(c.unread) == 0 {
 		return c.Conn.Read(p)
 	}
@@ -103,11 +104,11 @@ func (c *replayConn) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// SetReadDeadline implements net.Conn. The first deadline is the one for the request
-// head. It is replaced with the original one, so that a slow client gains no time from
-// the change of servers.
+// SetReadDeadline implements net.Conn. A deadline that is set before the first read
+// applies to the request head. It is limited to the original one, so that a slow client
+// gains no time from the change of servers.
 func (c *replayConn) SetReadDeadline(t time.Time) error {
-	if !c.headDone.Swap(true) && t.After(c.headDeadline) {
+	if !c.reading.Load() && t.After(c.headDeadline) {
 		t = c.headDeadline
 	}
 	return c.Conn.SetReadDeadline(t)

@@ -54,7 +54,8 @@ type Server struct {
 func New(config *http.Server) *Server {
 	http1 := &http.Server{
 		Handler: config.Handler, Protocols: new(http.Protocols),
-		ReadHeaderTimeout: config.ReadHeaderTimeout, IdleTimeout: config.IdleTimeout, MaxHeaderBytes: config.MaxHeaderBytes,
+		ReadHeaderTimeout: config.ReadHeaderTimeout, IdleTimeout: config.IdleTimeout,
+		MaxHeaderBytes: config.MaxHeaderBytes, MaxHeaderValueCount: config.MaxHeaderValueCount,
 		ErrorLog: config.ErrorLog, BaseContext: config.BaseContext, ConnContext: config.ConnContext,
 	}
 	http1.Protocols.SetHTTP1(true)

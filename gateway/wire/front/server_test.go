@@ -141,10 +141,11 @@ func TestTimeouts(t *testing.T) {
 	}
 }
 
-// deadlineRecorder is a connection that remembers its read deadline.
+// deadlineRecorder is a connection that reports the deadline of each read.
 type deadlineRecorder struct {
 	net.Conn
 	deadline time.Time
+	reads    chan time.Time
 }
 
 func (d *deadlineRecorder) SetReadDeadline(t time.Time) error {
@@ -152,15 +153,29 @@ func (d *deadlineRecorder) SetReadDeadline(t time.Time) error {
 	return nil
 }
 
+func (d *deadlineRecorder) Read(p []byte) (int, error) {
+	d.reads <- d.deadline
+	return d.Conn.Read(p)
+}
+
 func TestHandOverKeepsHeadDeadline(t *testing.T) {
 	t.Parallel()
-	original, later := time.Unix(100, 0), time.Unix(200, 0)
-	inner := &deadlineRecorder{}
-	c := &replayConn{Conn: inner, headDeadline: original}
-	for _, want := range []time.Time{original, later} {
-		if _ = c.SetReadDeadline(later); !inner.deadline.Equal(want) {
-			t.Errorf("got deadline %v, want %v", inner.deadline, want)
+	for _, secure := range []bool{false, true} {
+		near, far := net.Pipe()
+		inner, original := &deadlineRecorder{Conn: near, reads: make(chan time.Time, 8)}, time.Now().Add(time.Second)
+		replay := &replayConn{Conn: inner, unread: []byte("GET / HTTP/1.1\r\n"), headDeadline: original}
+		handed := net.Conn(replay)
+		if secure {
+			handed = replayTLSConn{replay, &tls.ConnectionState{}}
 		}
+		f := New(configFor(func(http.ResponseWriter, *http.Request) {})).http1
+		go f.serve(near.LocalAddr())
+		f.take(handed)
+		if got := <-inner.reads; !got.Equal(original) {
+			t.Errorf("TLS %t: the rest of the head has the deadline %v, want %v", secure, got, original)
+		}
+		_ = far.Close()
+		_ = f.server.Close()
 	}
 }
 
