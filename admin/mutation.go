@@ -21,6 +21,7 @@ import (
 	"meridian/admin/api"
 	"meridian/internal/catalogue"
 	"meridian/internal/text/duration"
+	"meridian/internal/text/printable"
 )
 
 // maxWait is the longest time that a change may wait for nodes to apply it.
@@ -139,7 +140,7 @@ func ineffectiveBypass(names []string) (out []api.Finding) {
 func plainReason(reason string) string {
 	return strings.Map(func(r rune) rune {
 		switch {
-		case unicode.IsPrint(r):
+		case printable.Rune(r):
 			return r
 		case unicode.IsSpace(r) || unicode.IsControl(r):
 			return ' '

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"meridian/internal/text/printable"
 )
 
 // Node is a node's registration. It normally persists until an operator removes it, even if the
@@ -191,11 +193,11 @@ func (n Node) checkNames() error {
 		return fmt.Errorf("name %.70q: must be a DNS label of 1 to %d lower-case letters, digits and hyphens", n.Name, maxLabel)
 	case !label(n.Location) || strings.Contains(n.Location, "-"):
 		return fmt.Errorf("location %.70q: must be 1 to %d lower-case letters and digits", n.Location, maxLabel)
-	case len(n.Display) > maxDisplay || !printable(n.Display):
+	case len(n.Display) > maxDisplay || !printable.Text(n.Display):
 		return fmt.Errorf("display %.110q: must be at most %d bytes of printable text", n.Display, maxDisplay)
-	case len(n.Zone) > maxZone || !printable(n.Zone):
+	case len(n.Zone) > maxZone || !printable.Text(n.Zone):
 		return fmt.Errorf("zone %.40q: must be at most %d bytes of printable text", n.Zone, maxZone)
-	case len(n.Version) > maxVersion || !printable(n.Version):
+	case len(n.Version) > maxVersion || !printable.Text(n.Version):
 		return fmt.Errorf("version %.70q: must be at most %d bytes of printable text", n.Version, maxVersion)
 	}
 	return nil

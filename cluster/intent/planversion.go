@@ -3,6 +3,8 @@ package intent
 import (
 	"cmp"
 	"fmt"
+
+	"meridian/internal/text/printable"
 )
 
 // PlanVersion identifies a plan. Term or Seq is 0 in a provisional plan, which is one loaded by a
@@ -54,7 +56,7 @@ func (v PlanVersion) Forks(o PlanVersion) bool {
 }
 
 func (v PlanVersion) validate() error {
-	if len(v.Hash) > maxHash || !printable(v.Hash) {
+	if len(v.Hash) > maxHash || !printable.Text(v.Hash) {
 		return fmt.Errorf("plan hash %.40q: must be at most %d bytes of printable text", v.Hash, maxHash)
 	}
 	return nil

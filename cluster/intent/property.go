@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"meridian/internal/text/printable"
 )
 
 // Property is a setting of an object that an override can change.
@@ -184,7 +186,7 @@ func (p Property) validate(kind string) error {
 
 // check returns an error if text is not a valid value for the property.
 func (p Property) check(text string) error {
-	if text == "" || len(text) > maxText || !printable(text) {
+	if text == "" || len(text) > maxText || !printable.Text(text) {
 		return fmt.Errorf("%s %.80q: must be 1 to %d bytes of printable text", p, text, maxText)
 	}
 	d, ok := p.definition()

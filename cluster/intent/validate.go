@@ -7,8 +7,9 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode"
 	"unicode/utf8"
+
+	"meridian/internal/text/printable"
 )
 
 // Limits on the fields of a Value, in bytes unless noted otherwise.
@@ -36,7 +37,7 @@ func (v Value) Validate() error {
 }
 
 func (k Key) validate() error {
-	if k.Object == "" || len(k.Object) > maxObject || !printable(string(k.Object)) {
+	if k.Object == "" || len(k.Object) > maxObject || !printable.Text(string(k.Object)) {
 		return fmt.Errorf("object %.60q: must be 1 to %d bytes of printable text", k.Object, maxObject)
 	}
 	if k.Layer >= layers {
@@ -94,9 +95,9 @@ func (v Value) checkLease() error {
 
 func (v Value) checkAuditFields() error {
 	switch {
-	case len(v.By) > maxBy || !printable(v.By):
+	case len(v.By) > maxBy || !printable.Text(v.By):
 		return fmt.Errorf("by %.120q: must be at most %d bytes of printable text", v.By, maxBy)
-	case len(v.Reason) > MaxReason || !printable(v.Reason):
+	case len(v.Reason) > MaxReason || !printable.Text(v.Reason):
 		return fmt.Errorf("reason of %d bytes: must be at most %d bytes of printable text", len(v.Reason), MaxReason)
 	case len(v.Bypass) > maxBypass:
 		return fmt.Errorf("bypass lists %d safety checks; at most %d are allowed", len(v.Bypass), maxBypass)
@@ -118,11 +119,6 @@ func (v Value) checkDetail() error {
 		return fmt.Errorf("detail %.80q: must be valid JSON", v.Detail)
 	}
 	return nil
-}
-
-// printable reports whether a text is UTF-8 without control characters.
-func printable(s string) bool {
-	return utf8.ValidString(s) && !strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsPrint(r) })
 }
 
 // letters reports whether a text is one or more ASCII letters.

@@ -22,7 +22,7 @@ func layers() []layer {
 		{path: catalogueDir, pure: true}, // every package may import this and the next one
 		{path: "internal/binread", pure: true},
 		{path: "routing", pure: true},
-		{path: "cluster/intent", pure: true},
+		{path: "cluster/intent", allow: []string{"internal/text/printable"}, pure: true},
 		{path: "gateway/backend/breaker", allow: []string{"internal/text/shorten"}, pure: true},
 		{path: "internal/autoscale", allow: []string{"internal/text/calendar", "internal/text/duration", "internal/text/textfile/table"}, pure: true},
 		{path: "routing/steering", allow: []string{"routing", "routing/forecast", "routing/outlier"}, pure: true},
@@ -96,7 +96,7 @@ func layers() []layer {
 			"internal/autoscale/driver", "internal/certfile", "internal/network/dnswire", "internal/text/textfile",
 		}},
 		{path: "configs/plandiff", allow: []string{"configs", "routing", "healthprobe", "internal/network/dnswire"}},
-		{path: "admin", allow: []string{"healthprobe", "internal/network/fdlimit", "routing", "cluster/intent", "internal/drill", "internal/text/duration", "internal/text/textfile", "internal/certfile", "internal/text/shorten"}},
+		{path: "admin", allow: []string{"healthprobe", "internal/network/fdlimit", "routing", "cluster/intent", "internal/drill", "internal/text/duration", "internal/text/textfile", "internal/certfile", "internal/text/printable", "internal/text/shorten"}},
 		{path: "admin/api", allow: []string{"routing", "internal/text/duration"}},
 		{
 			path:  "admin/client",

@@ -55,7 +55,7 @@ func libraries() []library {
 		{path: "golang.org/x/sys", in: "*"},
 		{path: "golang.org/x/net/idna", in: "routing"},
 		{path: "golang.org/x/net", in: "*"},
-		{path: "golang.org/x/text", in: "routing configs internal/text/textfile internal/text/textfile/table"},
+		{path: "golang.org/x/text", in: "routing configs internal/text/printable internal/text/textfile internal/text/textfile/table"},
 		{path: "golang.org/x/sync", in: "*"},
 		{path: "github.com/google/go-cmp", tests: true},
 		{path: "go.uber.org/goleak", tests: true},

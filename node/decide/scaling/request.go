@@ -5,11 +5,11 @@ import (
 	"strconv"
 	"strings"
 	"time"
-	"unicode"
 
 	"meridian/admin/api"
 	"meridian/cluster/intent"
 	"meridian/internal/autoscale"
+	"meridian/internal/text/printable"
 	"meridian/internal/text/shorten"
 	"meridian/node/state/snapshot"
 	"meridian/routing"
@@ -156,11 +156,11 @@ func command(location routing.LocationName, from, to int, c cooldowns, by, why s
 // sanitizeReason makes a text valid as the reason of an override, by replacing
 // unprintable characters and truncating it.
 func sanitizeReason(text string) string {
-	printable := strings.Map(func(r rune) rune {
-		if unicode.IsPrint(r) {
+	plain := strings.Map(func(r rune) rune {
+		if printable.Rune(r) {
 			return r
 		}
 		return ' '
 	}, strings.ToValidUTF8(text, "?"))
-	return shorten.To(printable, intent.MaxReason)
+	return shorten.To(plain, intent.MaxReason)
 }

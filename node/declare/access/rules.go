@@ -12,6 +12,7 @@ import (
 	"meridian/admin/api"
 	"meridian/configs"
 	"meridian/gateway/policy/jwt"
+	"meridian/internal/text/printable"
 	"meridian/node/declare/plans/scope"
 )
 
@@ -191,15 +192,15 @@ func single(values []string) string {
 // callerName returns a name that nodes accept in an override. If it has to be changed, a hash keeps it unique.
 func callerName(name string) string {
 	const maxBytes, hashBytes = 100, 6
-	printable := strings.Map(func(r rune) rune {
-		if unicode.IsPrint(r) {
+	plain := strings.Map(func(r rune) rune {
+		if printable.Rune(r) {
 			return r
 		}
 		return '_'
 	}, name)
-	if printable == name && len(name) <= maxBytes {
+	if plain == name && len(name) <= maxBytes {
 		return name
 	}
-	start := strings.ToValidUTF8(printable[:min(len(printable), maxBytes-2*hashBytes-1)], "")
+	start := strings.ToValidUTF8(plain[:min(len(plain), maxBytes-2*hashBytes-1)], "")
 	return fmt.Sprintf("%s~%.*x", start, hashBytes, sha256.Sum256([]byte(name)))
 }
