@@ -66,6 +66,9 @@ race_packages = $$(grep -vxE $(sequential:%=-e 'meridian/%') <<< "$(unit_package
 arithmetic = bigmod edwards25519/... mlkem nistec/fiat
 race_flags = -race $(arithmetic:%='-gcflags=crypto/internal/fips140/%=-race=false -dwarf=false')
 
+# Code that is not instrumented would call allocators that do not tell the race detector about reused memory.
+race_env = CGO_ENABLED=1 GOEXPERIMENT=nosizespecializedmalloc
+
 # gotestsum prints each package when it ends, and repeats the output of failed tests at the end.
 gotestsum = $(TOOLS)/gotestsum --format pkgname --format-hide-empty-pkg
 go_test   = --raw-command -- $(GO) test -json
@@ -130,7 +133,7 @@ compile-provider: need-go
 	$(GO) -C packaging/terraform $(compile) ./...
 
 compile-race: need-race
-	CGO_ENABLED=1 $(GO) $(compile) $(race_flags) $(race_packages)
+	$(race_env) $(GO) $(compile) $(race_flags) $(race_packages)
 
 # These targets are CPU-bound, and finish sooner with less frequent garbage collection.
 lint simulate worlds: export GOGC = 300
@@ -159,7 +162,7 @@ unit: need-go $(TOOLS)/gotestsum ## run the unit tests; LONG=1 adds the long one
 
 # With the race detector, the tests of whole nodes can take 25 minutes on two slow cores.
 race: need-race $(TOOLS)/gotestsum ## run the unit tests of concurrent code with the race detector
-	CGO_ENABLED=1 $(gotestsum) --hide-summary=skipped $(go_test) $(race_flags) -short $(unit_flags) -timeout=45m $(longest_first) $(race_packages)
+	$(race_env) $(gotestsum) --hide-summary=skipped $(go_test) $(race_flags) -short $(unit_flags) -timeout=45m $(longest_first) $(race_packages)
 
 # Each seed runs in a process of its own, one for each core.
 simulation = $(gotestsum) --format testname $(go_test) -count=1 -vet=off -timeout=0

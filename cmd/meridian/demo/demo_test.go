@@ -47,7 +47,7 @@ func TestMain(m *testing.M) {
 	}
 	program := filepath.Join(dir, "meridian")
 	build := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", program, "meridian/cmd/meridian")
-	build.Env = append(os.Environ(), "CGO_ENABLED=0") // as make build compiled it, if it has
+	build.Env = append(os.Environ(), "CGO_ENABLED=0", "GOEXPERIMENT=") // as make build compiled it, if it has
 	if out, err := build.CombinedOutput(); err != nil {
 		fmt.Fprintf(os.Stderr, "building the program: %v\n%s", err, out)
 		os.Exit(1)

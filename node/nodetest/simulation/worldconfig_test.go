@@ -49,7 +49,7 @@ func buildMeridian(t *testing.T) string {
 	}
 	path := filepath.Join(worldBuildDir, "meridian")
 	build := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", path, "meridian/cmd/meridian")
-	build.Env = append(os.Environ(), "CGO_ENABLED=0") // shares the cache of make build
+	build.Env = append(os.Environ(), "CGO_ENABLED=0", "GOEXPERIMENT=") // shares the cache of make build
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("building the program: %v\n%s", err, out)
 	}
