@@ -1,14 +1,14 @@
 package outlier
 
 import (
-	"net/url"
-	"strings"
+	"cmp"
+	"slices"
 	"sync"
 	"time"
 )
 
 // Confinement says that a bad result is no evidence about a peer, because it keeps happening to a few clients
-// or one URL while others succeed there.
+// or URLs while others succeed there.
 type Confinement uint8
 
 // The confinements.
@@ -19,15 +19,21 @@ const (
 )
 
 const (
-	// A suspect gains a point for each of its bad results, and loses one for each of its successes and each
-	// other bad result. From confinedScore on, it explains its results.
+	// A suspect gains a point for each bad result, and loses half of its points with each success.
+	// From confinedScore on, its results are no evidence.
 	confinedScore, maxScore = 3, 8
-	// A suspect without a bad result for suspectMemory is replaced by the next key that has one.
-	suspectMemory = 2 * time.Second
-	// maxUnexplained is the number of other bad results since the last success that shows a wider fault.
+	// A keyHistory remembers more suspects of each kind than working keys, so that suspects can be the majority.
+	maxWorking, maxSuspects = 8, 12
+	// resultMemory is how long a bad result says something about its key, and a success about the peer.
+	resultMemory = 15 * time.Second
+	// workingMemory is how long before the peer's latest success a key must have succeeded to count as working.
+	workingMemory = time.Minute
+	// A suspect is confirmed if another key succeeds this long after its first bad result.
+	confirmationTime = 2 * time.Second
+	// maxUnexplained is the number of unexplained bad results since the last success that shows a wider fault.
 	maxUnexplained = 3
-	// maxRun is the number of changing clients that fail without any success until their URL no longer
-	// explains that. Clients ask for nothing else if the first page fails.
+	// maxRun is the number of changing clients that fail without any success until only confirmed suspects
+	// explain that. Clients ask for nothing else if the first page fails.
 	maxRun = 20
 	// From mainScore on, a route or a URL stands for the whole service. That takes over 3/4 of the
 	// successes for a route, and over half for a URL.
@@ -43,35 +49,36 @@ const (
 	kindCount
 )
 
-// The ways to identify the target of a request.
+// The keys of a request. If several explain a result equally well, the first is chosen.
 const (
-	byRoute = iota
+	byClient = iota
+	byRoute
 	byURL
+	keyCount
 )
 
-type targetKeys [2]uint64
-
-func (r *Request) targetKeys() targetKeys {
+func (r *Request) keys() [keyCount]uint64 {
 	target := r.route.Load()
-	return targetKeys{byRoute: uint64(uint32(target)), byURL: target}
+	return [...]uint64{byClient: r.client, byRoute: uint64(uint32(target)), byURL: target}
 }
 
-// confiner finds the clients, the one route and the one URL that explain their own bad results.
+// confiner finds the clients, routes and URLs that explain their own bad results. One rule applies to all three:
+// a key that keeps failing is no evidence as long as more keys work than keep failing.
 type confiner struct {
-	mu         sync.Mutex
-	clients    clientHistory
-	targets    [len(targetKeys{})]targetHistory
-	worked     routeSet       // those that have succeeded
-	runs       [kindCount]int // see maxRun
-	lastClient uint64         // of a bad result
+	mu        sync.Mutex
+	histories [keyCount]keyHistory
+	worked    routeSet // the routes that have ever succeeded
+
+	// These fields describe the bad results since the last success.
+	unexplained, run [kindCount]int
+	lastClient       uint64
 }
 
-// targetHistory summarizes the results by route or by URL.
-type targetHistory struct {
-	suspects [kindCount]suspect
-	main     candidate // of the successes
-	// last and other are the two different keys that have succeeded most recently.
-	last, other keySuccess
+// keyHistory summarizes the results by client, by route or by URL.
+type keyHistory struct {
+	working  [maxWorking]keySuccess // the latest first
+	suspects [kindCount][]suspect
+	main     majorityVote // of the successes; unused for clients
 }
 
 type keySuccess struct {
@@ -79,63 +86,76 @@ type keySuccess struct {
 	at  time.Time
 }
 
+// suspect is a key that has had bad results recently.
 type suspect struct {
-	candidate
-	since, at   time.Time // of its first and latest bad result
-	confined    bool      // its latest bad result was no evidence
-	unexplained int       // bad results of other keys since the last success
+	key       uint64
+	score     int
+	since, at time.Time // of its first and latest bad result
 }
 
-// candidate finds the most frequent key of a sequence, as in the Boyer-Moore majority vote.
-type candidate struct {
+// majorityVote finds the most frequent key of a sequence, as in the Boyer-Moore algorithm.
+type majorityVote struct {
 	key   uint64
 	score int
 }
 
-func (c *candidate) vote(key uint64, limit, penalty int) {
-	if key == c.key {
-		c.score = min(c.score+1, limit)
-	} else if c.score -= penalty; c.score <= 0 {
-		c.key, c.score = key, 1
+func (m *majorityVote) add(key uint64, penalty int) {
+	if key == m.key {
+		m.score = min(m.score+1, maxMainScore)
+	} else if m.score -= penalty; m.score <= 0 {
+		m.key, m.score = key, 1
 	}
 }
+
+func (m *majorityVote) hasElected(key uint64) bool { return m.key == key && m.score >= mainScore }
 
 func (c *confiner) succeeded(r *Request, now time.Time) {
 	if !c.mu.TryLock() { // a busy peer has enough successes
 		return
 	}
 	defer c.mu.Unlock()
-	c.clients.succeeded(r.client, now)
-	keys := r.targetKeys()
-	c.targets[byRoute].succeeded(keys[byRoute], routePenalty, now)
-	c.targets[byURL].succeeded(keys[byURL], urlPenalty, now)
-	c.runs = [kindCount]int{}
-	c.worked.add(keys[byRoute])
-}
-
-// routeSet is a bit set. Its size is a prime, because the low bits of the hash are weak.
-type routeSet [64]uint64
-
-const routeSetSize = 4093
-
-func (s *routeSet) add(route uint64) { s[route%routeSetSize/64] |= 1 << (route % routeSetSize % 64) }
-
-func (s *routeSet) has(route uint64) bool {
-	return s[route%routeSetSize/64]&(1<<(route%routeSetSize%64)) != 0
-}
-
-func (h *targetHistory) succeeded(key uint64, mainPenalty int, now time.Time) {
-	h.main.vote(key, maxMainScore, mainPenalty)
-	if key != h.last.key {
-		h.other = h.last
+	keys := r.keys()
+	for by, key := range keys {
+		c.histories[by].succeeded(key, now)
 	}
-	h.last = keySuccess{key, now}
-	for i := range h.suspects {
-		s := &h.suspects[i]
-		if s.unexplained = 0; s.key == key {
-			s.score, s.confined = max(0, s.score-1), false
+	c.histories[byRoute].main.add(keys[byRoute], routePenalty)
+	c.histories[byURL].main.add(keys[byURL], urlPenalty)
+	c.worked.add(keys[byRoute])
+	c.unexplained, c.run = [kindCount]int{}, [kindCount]int{}
+}
+
+func (h *keyHistory) succeeded(key uint64, now time.Time) {
+	i := slices.IndexFunc(h.working[:], func(s keySuccess) bool { return s.key == key })
+	if i < 0 {
+		i = maxWorking - 1
+	}
+	copy(h.working[1:], h.working[:i])
+	h.working[0] = keySuccess{key, now}
+	for kind := range kindCount {
+		if s := h.find(key, kind); s != nil {
+			s.score /= 2
 		}
 	}
+}
+
+func (h *keyHistory) find(key uint64, kind int) *suspect {
+	for i := range h.suspects[kind] {
+		if s := &h.suspects[kind][i]; s.key == key && s.score > 0 {
+			return s
+		}
+	}
+	return nil
+}
+
+// failed records a bad result. If there is no room, a new suspect replaces the weakest one.
+func (h *keyHistory) failed(key uint64, kind int, now time.Time) {
+	if s := h.find(key, kind); s != nil {
+		s.score, s.at = min(s.score+1, maxScore), now
+		return
+	}
+	all := h.suspects[kind]
+	slices.SortFunc(all, func(a, b suspect) int { return cmp.Or(b.score-a.score, b.at.Compare(a.at)) })
+	h.suspects[kind] = append(all[:min(len(all), maxSuspects-1)], suspect{key, 1, now, now})
 }
 
 // judge records a bad result. suspected is also true if it is likely to become confined.
@@ -143,121 +163,85 @@ func (c *confiner) judge(r *Request, kind int, now time.Time) (_ Confinement, su
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if r.client != c.lastClient {
-		c.lastClient, c.runs[kind] = r.client, c.runs[kind]+1
+		c.lastClient = r.client
+		c.run[kind]++
 	}
-	keys := r.targetKeys()
-	excused, s := c.isExcused(keys[byRoute], r.client, kind), c.bestSuspect(keys, kind)
-	// What one suspect may explain counts neither for nor against the others.
-	switch score := c.clients.explains(r.client, kind, now); {
-	case score > 0 && (s == nil || score >= s.score):
-		if c.clients.failed(r.client, kind, now); score+1 >= confinedScore {
-			return OneClient, true
-		}
-		suspected = true
-	case s != nil:
-		s.add(s.key, now)
-		suspected = s.unexplained < maxUnexplained
-		if s.confined = suspected && s.score >= confinedScore; s.confined {
-			return OneURL, true
-		}
-	default:
-		c.clients.failed(r.client, kind, now)
-		c.addSuspects(keys, kind, excused, now)
+	keys := r.keys()
+	excused := c.isExcused(keys, kind)
+	culprit, score := c.explain(keys, kind, now)
+	if score == 0 && !excused {
+		c.unexplained[kind]++
 	}
-	if excused {
+	for by, key := range keys {
+		h := &c.histories[by]
+		if h.main.hasElected(key) {
+			h.main.add(key, 0) // it stays the main one while it fails
+		}
+		if score == 0 || by == culprit { // what one key explains does not count against the others
+			h.failed(key, kind, now)
+		}
+	}
+	switch confined := score+1 >= confinedScore; {
+	case confined && culprit == byClient:
+		return OneClient, true
+	case confined, excused:
 		return OneURL, true
 	}
-	return NotConfined, suspected
-}
-
-// bestSuspect returns the route or URL that is most likely to explain a bad result, or nil.
-func (c *confiner) bestSuspect(keys targetKeys, kind int) (best *suspect) {
-	for by, key := range keys {
-		h := &c.targets[by]
-		if h.main.key == key && h.main.score >= mainScore {
-			h.main.vote(key, maxMainScore, 0) // it stays the main one while it fails
-			continue
-		}
-		s, other := &h.suspects[kind], h.last
-		if other.key == key {
-			other = h.other
-		}
-		othersWork := !other.at.IsZero() && (c.runs[kind] < maxRun || other.at.Sub(s.since) > suspectMemory)
-		if s.key == key && othersWork && (best == nil || s.score > best.score) {
-			best = s
-		}
-	}
-	return best
-}
-
-// addSuspects counts a bad result that no suspect explains. One that is excused replaces only idle suspects.
-func (c *confiner) addSuspects(keys targetKeys, kind int, excused bool, now time.Time) {
-	for by, key := range keys {
-		if s := &c.targets[by].suspects[kind]; !excused {
-			s.add(key, now)
-		} else if now.Sub(s.at) > suspectMemory {
-			*s = suspect{candidate: candidate{key, 1}, since: now, at: now, unexplained: s.unexplained}
-		}
-	}
-}
-
-// isExcused reports whether a route has never worked, so that it cannot show that the peer has become worse.
-func (c *confiner) isExcused(route, client uint64, kind int) bool {
-	wider := c.runs[kind] >= maxRun || c.targets[byRoute].suspects[kind].unexplained >= maxUnexplained
-	return !c.worked.has(route) && !wider && c.clients.otherHasSucceeded(client)
+	return NotConfined, score > 0
 }
 
 // confines is like judge for a request that was moved away from the peer. It records nothing.
 func (c *confiner) confines(r *Request, kind int, now time.Time) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	keys := r.targetKeys()
+	keys := r.keys()
+	_, score := c.explain(keys, kind, now)
+	return score >= confinedScore || !c.worked.has(keys[byRoute]) && c.worked != routeSet{}
+}
+
+// isExcused reports whether a route has never worked, so that it cannot show that the peer has become worse.
+func (c *confiner) isExcused(keys [keyCount]uint64, kind int) bool {
+	isOther := func(s keySuccess) bool { return s.key != keys[byClient] && !s.at.IsZero() }
+	wider := c.run[kind] >= maxRun || c.unexplained[kind] >= maxUnexplained
+	return !c.worked.has(keys[byRoute]) && !wider && slices.ContainsFunc(c.histories[byClient].working[:2], isOther)
+}
+
+// explain returns the key that best explains a bad result, and its score. That is 0 if there is none.
+func (c *confiner) explain(keys [keyCount]uint64, kind int, now time.Time) (culprit, score int) {
 	for by, key := range keys {
-		if s := &c.targets[by].suspects[kind]; s.key == key && s.confined {
-			return true
+		h := &c.histories[by]
+		h.suspects[kind] = slices.DeleteFunc(h.suspects[kind], func(s suspect) bool {
+			return s.score == 0 || now.Sub(s.at) >= resultMemory
+		})
+		if s := h.find(key, kind); s != nil && s.score > score && !h.main.hasElected(key) && c.othersWork(by, s, kind, now) {
+			culprit, score = by, s.score
 		}
 	}
-	neverWorked := !c.worked.has(keys[byRoute]) && c.worked != routeSet{}
-	return neverWorked || c.clients.explains(r.client, kind, now) >= confinedScore
+	return culprit, score
 }
 
-func (s *suspect) add(key uint64, now time.Time) {
-	if key != s.key {
-		if s.unexplained++; now.Sub(s.at) > suspectMemory {
-			s.score = 0
+// othersWork reports whether the peer works for most keys other than that of a suspect.
+func (c *confiner) othersWork(by int, s *suspect, kind int, now time.Time) bool {
+	h := &c.histories[by]
+	latest := h.working[0].at
+	confirmed := latest.Sub(s.since) > confirmationTime
+	if c.unexplained[kind] > maxUnexplained || !confirmed && (c.run[kind] >= maxRun || now.Sub(latest) >= resultMemory) {
+		return false
+	}
+	var working, affected, persistent int
+	for _, w := range h.working {
+		if !w.at.IsZero() && latest.Sub(w.at) < workingMemory && h.find(w.key, kind) == nil {
+			working++
 		}
 	}
-	if s.vote(key, maxScore, 1); key != s.key {
-		return
-	}
-	if s.at, s.confined = now, false; s.score == 1 {
-		s.since = now
-	}
-}
-
-// RouteOf hashes a URL. The lower half stands for its route: the path and the names of the query parameters,
-// without the parts that contain digits, because those are often IDs.
-func RouteOf(u *url.URL) uint64 {
-	const fnvOffset, fnvPrime = 2166136261, 16777619
-	route, whole := uint32(fnvOffset), uint32(fnvOffset)
-	add := func(part string, isName bool) {
-		next := route
-		for _, c := range []byte(part) {
-			next, whole = (next^uint32(c))*fnvPrime, (whole^uint32(c))*fnvPrime
-			isName = isName && (c < '0' || c > '9')
+	for _, other := range h.suspects[kind] {
+		if other.key == s.key || by != byClient && !c.worked.has(other.key) {
+			continue
 		}
-		if isName {
-			route = next
+		if affected++; other.score > 1 {
+			persistent++
 		}
-		route, whole = route*fnvPrime, whole*fnvPrime
 	}
-	for segment := range strings.SplitSeq(u.Path, "/") {
-		add(segment, true)
-	}
-	for parameter := range strings.SplitSeq(u.RawQuery, "&") {
-		name, value, _ := strings.Cut(parameter, "=")
-		add(name, true)
-		add(value, false)
-	}
-	return uint64(whole)<<32 | uint64(route)
+	// The more keys have had bad results, the more likely a low score is due to chance.
+	return working > persistent && s.score+1 >= min(affected, maxScore)
 }

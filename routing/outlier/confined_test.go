@@ -41,6 +41,15 @@ func TestWhichFailuresAreEvidence(t *testing.T) {
 		"one of each": {withOdd(func(rng *rand.Rand) request {
 			return []request{byAbuser(rng), forBroken(rng)}[rng.IntN(2)]
 		}), isOdd, false},
+		"three URLs of many": {
+			func(rng *rand.Rand, faulty bool) request {
+				if faulty && rng.IntN(2) == 0 {
+					return request{rng.IntN(20), rng.IntN(3)}
+				}
+				return request{rng.IntN(20), rng.IntN(12)}
+			},
+			func(r request) bool { return r.route < 3 }, false,
+		},
 		"new URLs": {
 			withOdd(func(rng *rand.Rand) request { return request{rng.IntN(20), 100 + rng.IntN(50)} }),
 			func(r request) bool { return r.route >= 100 }, false,

@@ -13,7 +13,7 @@
 //  4. A destination that becomes worse gets fewer requests, or none (destinations.go).
 //
 // Each comparison with the past allows for the clients that DNS has moved (displaced.go).
-// Bad results of a few clients or one URL are no evidence (confined.go, clients.go). If nothing succeeds at a peer,
+// Bad results of a few clients or URLs are no evidence (confined.go). If nothing succeeds at a peer,
 // its requests move without waiting for the Detector (outage.go).
 // Requests that move because a peer is full are judged afterwards (overflow.go).
 //

@@ -70,18 +70,16 @@ type trafficKind struct {
 	visit   func(*visitor)
 }
 
-// trafficKinds returns the kinds of traffic for a seed. The first is always present. A world has at most two
-// sources of errors besides the payments, because more of them are evidence that the region is failing.
+// trafficKinds returns the kinds of traffic for a seed. The first is always present.
 func trafficKinds(seed uint64) []trafficKind {
-	broken := trafficKind{"broken URL", []float64{0.3, 3}, true, (*visitor).export}
-	failing := trafficKind{"failing client", []float64{2, 10}, true, (*visitor).sendGarbage}
-	switch seed % 3 {
-	case 1:
-		broken = trafficKind{"broken product", []float64{0.3, 2}, true, (*visitor).viewBrokenProduct}
-	case 2:
-		broken = trafficKind{"scanner", []float64{0.3, 3}, true, (*visitor).scan}
-		failing = trafficKind{"three failing clients", []float64{6, 12}, true, (*visitor).sendBadTokens}
-	}
+	export := trafficKind{"broken URL", []float64{0.3, 3}, true, (*visitor).export}
+	product := trafficKind{"broken product", []float64{0.3, 2}, true, (*visitor).viewBrokenProduct}
+	scanner := trafficKind{"scanner", []float64{0.3, 3}, true, (*visitor).scan}
+	oneClient := trafficKind{"failing client", []float64{2, 10}, true, (*visitor).sendGarbage}
+	threeClients := trafficKind{"three failing clients", []float64{6, 12}, true, (*visitor).sendBadTokens}
+	faults := [][]trafficKind{
+		{export, oneClient, product}, {product, oneClient, scanner}, {scanner, threeClients, export},
+	}[seed%3]
 	return []trafficKind{
 		{"pages", []float64{1, 3, 8}, false, (*visitor).browse},
 		{"sessions", []float64{0.1, 0.4}, false, (*visitor).shop},
@@ -89,10 +87,11 @@ func trafficKinds(seed uint64) []trafficKind {
 		{"read-back", []float64{0.2, 1}, false, (*visitor).order},
 		{"slow pages", []float64{0.1, 0.5}, false, (*visitor).report},
 		{"long polls", []float64{0.1, 0.5}, false, (*visitor).poll},
-		broken,
-		failing,
+		faults[0],
+		faults[1],
 		{"slow client", []float64{1, 5}, true, (*visitor).scrape},
 		{"lost payments", []float64{0.05, 0.2}, false, (*visitor).pay},
+		faults[2],
 	}
 }
 
