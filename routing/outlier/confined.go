@@ -162,13 +162,13 @@ func (h *keyHistory) failed(key uint64, kind int, now time.Time) {
 func (c *confiner) judge(r *Request, kind int, now time.Time) (_ Confinement, suspected bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if r.client != c.lastClient {
+	keys := r.keys()
+	culprit, score := c.explain(keys, kind, now)
+	confined, excused := score+1 >= confinedScore, c.isExcused(keys, kind)
+	if r.client != c.lastClient && !(confined && culprit == byClient) {
 		c.lastClient = r.client
 		c.run[kind]++
 	}
-	keys := r.keys()
-	excused := c.isExcused(keys, kind)
-	culprit, score := c.explain(keys, kind, now)
 	if score == 0 && !excused {
 		c.unexplained[kind]++
 	}
@@ -177,11 +177,11 @@ func (c *confiner) judge(r *Request, kind int, now time.Time) (_ Confinement, su
 		if h.main.hasElected(key) {
 			h.main.add(key, 0) // it stays the main one while it fails
 		}
-		if score == 0 || by == culprit { // what one key explains does not count against the others
+		if !confined || by == culprit { // what one key explains does not count against the others
 			h.failed(key, kind, now)
 		}
 	}
-	switch confined := score+1 >= confinedScore; {
+	switch {
 	case confined && culprit == byClient:
 		return OneClient, true
 	case confined, excused:

@@ -30,6 +30,8 @@ const (
 	transparentClients  = 20              // in each region, without the abusive ones
 	replicationLag      = 3 * time.Second
 	longPollTime        = 25 * time.Second
+	// transparentWarmUp has only ordinary pages. A server whose first requests all fail counts as broken.
+	transparentWarmUp = 10 * time.Second
 
 	brokenProduct, badToken = "/products/1042", "Bearer malformed" // both fail in region 0
 
@@ -153,7 +155,7 @@ func newTransparentRun(seed uint64) *transparentRun {
 	for i, kind := range trafficKinds(seed) {
 		p := trafficPeriod{trafficKind: kind, rate: oneOf(draw, kind.rates...), to: transparentDuration}
 		if i > 0 {
-			p.from = between(draw, 0, transparentDuration*2/3).Round(time.Second)
+			p.from = max(transparentWarmUp, between(draw, 0, transparentDuration*2/3).Round(time.Second))
 			p.to = min(p.to, p.from+between(draw, 30*time.Second, transparentDuration).Round(time.Second))
 		}
 		if i == 0 || oneOf(draw, false, true) {
