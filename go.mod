@@ -38,6 +38,7 @@ require (
 	github.com/spf13/cobra v1.10.2 // commands, flags, completion, manual pages
 	github.com/spf13/pflag v1.1.0 // lists flags for help texts and spelling suggestions
 	go.etcd.io/bbolt v1.5.1 // stores tables that are too large to rewrite on every change
+	go.etcd.io/raft/v3 v3.7.0 // agrees on the active locations of profiles with singleActive
 	go.uber.org/goleak v1.3.0 // tests: detects leaked goroutines
 	go.yaml.in/yaml/v4 v4.0.0 // parses YAML, with line and column numbers for errors
 	golang.org/x/crypto v0.62.0 // encrypts secrets with XChaCha20-Poly1305
@@ -48,7 +49,7 @@ require (
 	golang.org/x/text v0.45.0 // text encodings, Unicode normalization and character widths
 	golang.org/x/time v0.16.0 // the rate limits of the admin API and of zone compare
 	google.golang.org/grpc v1.86.0 // tests: a standard gRPC client and server, and the interoperability test cases
-	google.golang.org/protobuf v1.36.12 // the wire format of gRPC health check messages and of the query log
+	google.golang.org/protobuf v1.36.12 // the wire format of gRPC health checks, of the query log and of Raft
 	k8s.io/client-go v0.38.0 // loads Kubernetes credentials, and runs credential plugins
 	pgregory.net/rapid v1.3.0 // tests: property-based testing
 	software.sslmate.com/src/go-pkcs12 v0.8.0 // reads client certificates in PKCS #12 (PFX) files

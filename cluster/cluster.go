@@ -247,16 +247,6 @@ func (c *Cluster) Call(ctx context.Context, to NodeID, method string, body []byt
 	return c.streams.call(ctx, to, method, body)
 }
 
-// Handshake opens a new connection to a node, and closes it. Unlike Call, it does not depend on a
-// connection that an outage has broken.
-func (c *Cluster) Handshake(ctx context.Context, to NodeID) error {
-	conn, err := c.streams.dial(ctx, to, callProtocol)
-	if err == nil {
-		conn.Close()
-	}
-	return err
-}
-
 // DialRelay opens a relay connection to a node. This is an authenticated byte stream, which
 // gateways use to pass client traffic to each other.
 func (c *Cluster) DialRelay(ctx context.Context, to NodeID) (net.Conn, error) {

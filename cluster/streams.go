@@ -19,7 +19,6 @@ var (
 	ErrWrongNode    = errors.New("connected to the wrong node")
 	ErrTooLarge     = errors.New("body too large")
 	ErrRelayRefused = errors.New("node does not accept relay connections")
-	ErrHandshake    = errors.New("handshake failed") // although the connection was accepted
 	errProtocol     = errors.New("malformed stream")
 )
 
@@ -195,7 +194,7 @@ func (s *streams) dial(ctx context.Context, to NodeID, protocol string) (net.Con
 	conn, err := s.auth.client(ctx, raw, to, protocol)
 	if err != nil {
 		raw.Close()
-		return nil, fmt.Errorf("connecting to %s: %w: %w", peer.Streams, ErrHandshake, err)
+		return nil, fmt.Errorf("connecting to %s: handshake failed: %w", peer.Streams, err)
 	}
 	s.metrics.dialled.WithLabelValues(protocol).Inc()
 	return conn, nil

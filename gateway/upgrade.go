@@ -37,9 +37,6 @@ func (x *exchange) switchProtocols(next nextHop, res *http.Response) {
 		x.w.failed = true
 		return
 	}
-	if a := x.admission; a != nil && a.fence != nil {
-		client = fencedConn{client, a.fence}
-	}
 	x.stopAwaiting()
 	result := x.g.tunnels.Run(x.r.Context(), tunnel.Options{
 		Client: client, Backend: backend, WebSocket: protocol == headers.WebSocket, HalfOpen: x.g.opts.Limits.Stall,

@@ -52,8 +52,6 @@ type Conn struct {
 
 	// OnClose is called once when the connection is closed. It must be set before the connection is used.
 	OnClose func()
-	// Fence must succeed before each write, unless it is nil. It may block.
-	Fence func() error
 }
 
 // Expel makes Evicted return EvictedStandby. It is safe for concurrent use.

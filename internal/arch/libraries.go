@@ -17,13 +17,14 @@ type library struct {
 func libraries() []library {
 	return []library{
 		{path: "go.etcd.io/bbolt", in: "internal/storage/store"},
+		{path: "go.etcd.io/raft", in: "node/decide/active/replication"},
 		{path: "github.com/mholt/acmez", in: "node/serve/certificates"},
 		{path: "github.com/go-jose/go-jose", in: "gateway/policy/jwt"},
 		{path: "golang.org/x/oauth2", in: "node/declare/access"},
 		{path: "github.com/miekg/dns", in: "healthprobe internal/dnssec node/declare/dnssec internal/network/dnswire dnsserver internal/network/resolver cmd/meridian/zonecompare cmd/meridian/demo internal/testing/dnstest node/declare/delegation node/serve/querylog e2e/bench"},
 		{path: "github.com/dnstap/golang-dnstap", in: "node/serve/querylog"},
 		{path: "github.com/farsightsec/golang-framestream", in: "node/serve/querylog"},
-		{path: "google.golang.org/protobuf/proto", in: "node/serve/querylog"},
+		{path: "google.golang.org/protobuf/proto", in: "node/serve/querylog node/decide/active/replication"},
 		{path: "github.com/oschwald/maxminddb-golang", in: "routing/geo"},
 		{path: "github.com/andybalholm/brotli", in: "gateway/policy/coding gateway/pipeline"}, // the tests of pipeline compress,
 		{path: "github.com/klauspost/compress", in: "gateway/policy/coding gateway/pipeline"},

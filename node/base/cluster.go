@@ -58,6 +58,7 @@ func newCluster(b *Stage) (Cluster, error) {
 	b.Group.OnStart(lifecycle.Announce, records.Start)
 	registrations, reports := members.DeclareRegistrations(records), members.DeclareReports(records)
 	heads, overrides := planhead.Declare(records), overridetable.Declare(records)
+	overrides.ClockError = b.System.ClockError
 	m := members.Options{
 		Self: b.Describe(), Cluster: c.Cluster,
 		Records: records, Registrations: registrations, Reports: reports, Overrides: overrides,

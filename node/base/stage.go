@@ -60,6 +60,7 @@ func New(p Process) (b *Stage, err error) {
 	b.Group = lifecycle.New(b.Log)
 	b.Files, err = statefile.Open(statefile.Options{
 		Path: p.Config.DataDir, Started: b.Group.Started(), Logger: b.Log, Problems: b.Problems, Event: b.event,
+		Fault: b.System.DiskFault,
 	})
 	if err != nil {
 		return nil, err

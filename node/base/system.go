@@ -3,6 +3,7 @@ package base
 import (
 	"net"
 	"net/http"
+	"time"
 
 	"meridian/cluster"
 	"meridian/healthprobe"
@@ -22,6 +23,9 @@ type System struct {
 	ListenGateway func(address string) (net.Listener, error) // binds the gateway's addresses; nil means net.Listen
 	Root          string                                     // holds the proc and sys from which load is read; empty means /
 	NoDNSSockets  bool                                       // queries arrive only through dnsserver.Server.Respond
+
+	DiskFault  func() error  // may be nil; see store.OpenFaulty
+	ClockError time.Duration // is added to the time that orders overrides and registrations
 
 	Transport http.RoundTripper // calls the URLs in a plan; nil means a guarded transport
 }

@@ -143,10 +143,13 @@ func watchApplications(b *base.Stage, st *state.Stage, fb Feedback, gates *steer
 }
 
 func newActive(b *base.Stage, st *state.Stage, o *observe.Stage, fb Feedback) *active.Service {
+	var join []string
+	if b.Config.Cluster != nil {
+		join = b.Config.Cluster.Join
+	}
 	s := active.New(active.Options{
 		Self: b.Describe(), Cluster: b.Members, Live: st.Publisher.Load, Publish: st.Publisher.UpdateActive,
-		Queries: o.LastQueries, Connections: o.LastConnections,
-		Leaving: b.Self.Leaving, Recheck: o.Observer.Recheck, Prober: o.Observer.Prober,
+		Join: join, Leaving: b.Self.Leaving, Recheck: o.Observer.Recheck, Prober: o.Observer.Prober,
 		Event: st.Journal.StateEvent, Group: b.Group, State: b.Files, Logger: b.Log.With("component", "active"),
 		Backends: func(profile routing.ProfileName) pipeline.Readiness {
 			if fb.Gateway() == nil {

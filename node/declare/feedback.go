@@ -2,6 +2,7 @@ package declare
 
 import (
 	"context"
+	"encoding/json"
 
 	"meridian/gateway"
 	"meridian/gateway/l4"
@@ -29,7 +30,7 @@ type Probes interface {
 // Elections is implemented by the decide stage.
 type Elections interface {
 	IsActive(routing.ProfileName, routing.LocationName) bool
-	CheckDisks(ctx context.Context, next *snapshot.Live) error
+	ActivationDetail(routing.ProfileName, routing.LocationName) json.RawMessage
 }
 
 // Servers is implemented by the serve stage.

@@ -8,6 +8,7 @@ import (
 	"meridian/configs/nodefile"
 	"meridian/node/base"
 	"meridian/node/base/lifecycle"
+	"meridian/node/base/statefile"
 	"meridian/node/declare/access"
 	"meridian/node/declare/backup"
 	"meridian/node/declare/challenges"
@@ -43,7 +44,7 @@ func New(b *base.Stage, st *state.Stage, fb Feedback) (*Stage, error) {
 	consumers := subscriptions.New(subscriptions.Options{Node: c.Name, Records: b.Records, Serving: st.Publisher.Serving})
 	switches := overrides.New(overrides.Options{
 		Node: c.Name, Table: b.Overrides, Members: b.Members, Delivery: b.Records, Publisher: st.Publisher,
-		CheckRelay: fb.Relayable, IsActive: fb.IsActive, CheckDisks: fb.CheckDisks,
+		CheckRelay: fb.Relayable, IsActive: fb.IsActive, ActivationDetail: fb.ActivationDetail,
 	})
 	texts := newChallenges(b, st)
 	keys, err := newDNSSEC(b, st, fb, values)
@@ -115,6 +116,6 @@ func newBackups(b *base.Stage, p *plans.Plans) *backup.Source {
 	return backup.New(backup.Options{
 		Node: b.Config.Name, Release: b.Version, Joins: joins(b.Config),
 		Records: b.Records, Plan: p.Archive.Snapshot, Disk: b.Files.Disk(),
-		Files: []string{planstore.HistoryFiles, "drills", "report-*", "latency", "quotas", "frozen", "active"},
+		Files: []string{planstore.HistoryFiles, "drills", "report-*", "latency", "quotas", "frozen", statefile.Active},
 	})
 }

@@ -88,7 +88,7 @@ func (r *Stage) newViews(
 		PlanChanges: d.Plans.Activator.RecentChanges, SecretProfiles: d.Plans.Ownership.SecretProfiles, Secrets: d.Secrets,
 		Rows: o.Observer.Rows(), Prober: o.Observer.Prober(), Slow: o.Observer.Slow,
 		Readiness: o.Readiness.State, NoteSteering: o.Names.NoteSteering, Steering: dc.Gates,
-		ReleaseDeposed: dc.Active.ReleaseTarget, Units: dc.Scaling.Summary, Headroom: dc.Headroom.Losses,
+		Units: dc.Scaling.Summary, Headroom: dc.Headroom.Losses,
 		DNS: s.DNS.Server(), Edge: s.Edge, Gateway: s.Edge.Gateway(), Gateways: s.Inspector,
 		Unassigned: s.Router.Unassigned, Causes: r.causes, Tracker: r.tracker, Concerns: r.Timeline.Matches,
 	})

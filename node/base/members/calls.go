@@ -57,14 +57,6 @@ func (t *Transport) Call(ctx context.Context, to cluster.NodeID, method string, 
 	return t.cluster.Load().Call(ctx, to, method, body)
 }
 
-// Handshake checks that another node responds on a new connection.
-func (t *Transport) Handshake(ctx context.Context, to cluster.NodeID) error {
-	if t.cluster.Load() == nil {
-		return cluster.ErrStopped
-	}
-	return t.cluster.Load().Handshake(ctx, to)
-}
-
 // Caller calls methods on other nodes. Transport implements it.
 type Caller interface {
 	ID() cluster.NodeID

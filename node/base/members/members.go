@@ -71,7 +71,6 @@ type Peers interface {
 	View
 	Caller
 	rpc.Registry
-	Handshake(ctx context.Context, to cluster.NodeID) error
 	CallAlive(ctx context.Context, to cluster.NodeID, method string, body []byte) ([]byte, error)
 }
 

@@ -22,6 +22,9 @@ const maxBytes = 8 << 20
 type Table struct {
 	*replica.Table[intent.Value]
 
+	// ClockError is for simulations. It must be set before Tick is called.
+	ClockError time.Duration
+
 	mu    sync.Mutex
 	clock intent.Clock
 }
@@ -95,7 +98,7 @@ func (t *Table) Held() []intent.Held {
 // Tick returns the next value of this node's hybrid logical clock, after advancing the
 // clock past the timestamps of all stored overrides.
 func (t *Table) Tick(now time.Time) intent.Time {
-	held := t.Held()
+	held, now := t.Held(), now.Add(t.ClockError)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, h := range held {

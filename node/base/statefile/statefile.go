@@ -15,8 +15,12 @@ import (
 	"meridian/node/base/problems"
 )
 
-// Plan is the name of the state file that holds the active plan.
-const Plan = "plan"
+// The state files that several packages use.
+const (
+	Plan     = "plan"             // the active plan
+	Active   = "active-locations" // of the profiles with singleActive
+	Restored = "active-restored"  // exists from the restore of a backup until Active says so
+)
 
 // SaveInterval is how often frequently changing state is saved.
 const SaveInterval = 15 * time.Second

@@ -15,14 +15,19 @@ import (
 
 const (
 	// callStatus exchanges the whole statuses of two nodes.
-	callStatus rpc.Method[*election.Status, statusReply] = "active-status"
+	callStatus rpc.Method[*election.Status, statusReply] = "active-state"
 	// callDelta exchanges the changes since the previous call.
-	callDelta rpc.Method[deltaRequest, delta] = "active-delta"
+	callDelta rpc.Method[deltaRequest, deltaReply] = "active-changes"
 )
 
 type statusReply struct {
-	election.Status
-	AcceptsDeltas bool `json:"acceptsDeltas"` // always true; release 0.6.0 sends no deltas without it
+	Status election.Status `json:"status"`
+	Lease  time.Duration   `json:"lease,omitempty"` // see election.Reply
+}
+
+type deltaReply struct {
+	Delta delta         `json:"delta,omitzero"`
+	Lease time.Duration `json:"lease,omitempty"`
 }
 
 // deltaRequest names the statuses that the deltas in the request and in the reply are based on.
@@ -87,25 +92,24 @@ type exchange struct{ caller, callee *election.Status }
 // If that node does not have the same exchange, for example after a restart, whole statuses are sent.
 func (x *exchange) call(
 	ctx context.Context, send rpc.Transport, to cluster.NodeID, own *election.Status,
-) (*election.Status, error) {
+) (election.Reply, error) {
 	base := *x
 	*x = exchange{} // after a failure, a delta would often cost a second round trip
 	if base.callee != nil {
 		request := deltaRequest{versionOf(base.caller), versionOf(base.callee), deltaOf(base.caller, own)}
 		reply, err := callDelta.Call(ctx, send, to, request)
 		if err == nil {
-			*x = exchange{own, reply.apply(base.callee)}
+			*x = exchange{own, reply.Delta.apply(base.callee)}
 		}
 		if !isDeclined(err) {
-			return x.callee, err
+			return election.Reply{Status: x.callee, Lease: reply.Lease}, err
 		}
 	}
 	reply, err := callStatus.Call(ctx, send, to, own)
-	if err != nil {
-		return nil, err
+	if err == nil {
+		*x = exchange{own, &reply.Status}
 	}
-	*x = exchange{own, &reply.Status}
-	return &reply.Status, nil
+	return election.Reply{Status: x.callee, Lease: reply.Lease}, err
 }
 
 func isDeclined(err error) bool {
@@ -115,7 +119,7 @@ func isDeclined(err error) bool {
 
 // exchangeServer handles both methods with a function that takes and returns whole statuses.
 type exchangeServer struct {
-	serve  func(from cluster.NodeID, theirs *election.Status) (*election.Status, error)
+	serve  func(from cluster.NodeID, theirs *election.Status) (election.Reply, error)
 	latest sync.Map // maps cluster.NodeID to exchange
 }
 
@@ -134,19 +138,19 @@ func (s *exchangeServer) serveStatus(
 	if err != nil {
 		return statusReply{}, err
 	}
-	s.latest.Store(from, exchange{theirs, own})
-	return statusReply{Status: *own, AcceptsDeltas: true}, nil
+	s.latest.Store(from, exchange{theirs, own.Status})
+	return statusReply{Status: *own.Status, Lease: own.Lease}, nil
 }
 
-func (s *exchangeServer) serveDelta(ctx context.Context, from cluster.NodeID, r deltaRequest) (delta, error) {
+func (s *exchangeServer) serveDelta(ctx context.Context, from cluster.NodeID, r deltaRequest) (deltaReply, error) {
 	stored, _ := s.latest.Load(from)
 	base, _ := stored.(exchange)
 	if !r.Caller.matches(base.caller) || !r.Callee.matches(base.callee) {
-		return delta{}, errors.New("this node does not have the statuses that the delta is based on")
+		return deltaReply{}, errors.New("this node does not have the statuses that the delta is based on")
 	}
 	reply, err := s.serveStatus(ctx, from, r.Delta.apply(base.caller))
 	if err != nil {
-		return delta{}, err
+		return deltaReply{}, err
 	}
-	return deltaOf(base.callee, &reply.Status), nil
+	return deltaReply{deltaOf(base.callee, &reply.Status), reply.Lease}, nil
 }

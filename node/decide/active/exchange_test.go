@@ -26,9 +26,9 @@ func startExchangeNode(at int) *exchangeNode {
 	n := &exchangeNode{mux: rpc.Mux{}, status: &election.Status{
 		Started: time.Unix(int64(at), 0).UTC(), Profiles: map[routing.ProfileName]election.ProfileStatus{},
 	}}
-	serve := func(_ cluster.NodeID, theirs *election.Status) (*election.Status, error) {
+	serve := func(_ cluster.NodeID, theirs *election.Status) (election.Reply, error) {
 		n.heard = theirs
-		return n.status, nil
+		return election.Reply{Status: n.status, Lease: time.Second}, nil
 	}
 	(&exchangeServer{serve: serve}).register(n.mux)
 	return n
@@ -39,13 +39,14 @@ func (n *exchangeNode) setTerm(profile, term int) {
 	next, name := *n.status, routing.ProfileName(fmt.Sprint("p", profile))
 	next.Sequence, next.Leaving, next.Profiles = next.Sequence+1, term == 1, maps.Clone(next.Profiles)
 	if delete(next.Profiles, name); term >= 0 {
-		next.Profiles[name] = election.ProfileStatus{Term: uint64(term)}
+		next.Profiles[name] = election.ProfileStatus{Record: election.Record{Version: uint64(term)}}
 	}
 	n.status = &next
 }
 
 func (n *exchangeNode) call(ctx context.Context, send rpc.Transport) (*election.Status, error) {
-	return n.exchange.call(ctx, send, "b", n.status)
+	reply, err := n.exchange.call(ctx, send, "b", n.status)
+	return reply.Status, err
 }
 
 func (n *exchangeNode) handle(ctx context.Context, _ cluster.NodeID, method string, body []byte) ([]byte, error) {
@@ -102,7 +103,7 @@ func TestDeltasEqualWholeStatuses(t *testing.T) {
 }
 
 func TestCallsCarryOnlyChanges(t *testing.T) {
-	for _, c := range []struct{ changes, maxBytes int }{{0, 150}, {1, 400}} {
+	for _, c := range []struct{ changes, maxBytes int }{{0, 170}, {1, 450}} {
 		a, b := startExchangeNode(0), startExchangeNode(0)
 		for _, changes := range []int{200, c.changes} {
 			for i := range changes {

@@ -2,7 +2,6 @@ package active
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"slices"
 	"sync"
@@ -29,21 +28,21 @@ type gate struct {
 	serving     []gateway.Peer
 	holdTime    time.Duration
 	changed     chan struct{} // closed when the gate opens, or serving changes
-	asked       time.Time     // when a request last arrived
+	admitted    time.Time     // when it last admitted a request
 	gapSince    time.Time     // when the first request found no gateway; zero if there is one
-	closedAt    time.Time     // when the gate last admitted requests
+	abortAt     time.Time     // when open requests are aborted, unless the gate is open
 	cancelledAt time.Time     // when a request last ended before its backend had finished
 	abortedAt   time.Time     // when the gate last began to abort requests, which is late if the process was suspended
+	apart       bool          // see election.Result
+	doubted     bool          // a request waits for checked
+	checkedAt   time.Time     // see checked
 	tickets     map[*ticket]bool
-	alone       bool // see election.Result
-	unfenced    bool // see liftFence
 }
 
 // ticket is a request or connection that the gate has admitted.
 type ticket struct {
-	mu     sync.Mutex
-	fenced bool
-	abort  func() // nil once it has ended or has been aborted
+	mu    sync.Mutex
+	abort func() // nil once it has ended or has been aborted
 }
 
 func newGate(wake func()) *gate {
@@ -55,6 +54,8 @@ func (g *gate) Facts() (disposition.Facts, []gateway.Peer) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	switch {
+	case now.Before(g.openUntil) && g.doubts(now):
+		return disposition.Inactive | disposition.Switching, nil
 	case now.Before(g.openUntil):
 		return disposition.Active, nil
 	case len(g.serving) > 0:
@@ -63,6 +64,36 @@ func (g *gate) Facts() (disposition.Facts, []gateway.Peer) {
 		g.gapSince = now
 	}
 	return disposition.Inactive | disposition.Switching.If(now.Sub(g.gapSince) < g.holdTime), nil
+}
+
+// doubts reports whether a request has to wait for a call to the silent nodes. A pause in the traffic may have been
+// the loss of this location's own network, during which another location took over.
+func (g *gate) doubts(now time.Time) bool {
+	idle := g.apart && now.Sub(g.admitted) >= election.Lease && now.Sub(g.checkedAt) >= time.Second
+	if idle && !g.doubted {
+		g.doubted = true
+		g.wake()
+	}
+	return idle
+}
+
+func (g *gate) isDoubted() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.doubted
+}
+
+// checked records that the silent nodes have just been called.
+func (g *gate) checked() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.doubted, g.checkedAt = false, time.Now()
+	g.notify()
+}
+
+func (g *gate) notify() {
+	close(g.changed)
+	g.changed = make(chan struct{})
 }
 
 func (g *gate) Wait(ctx context.Context, since time.Time) bool {
@@ -85,45 +116,13 @@ func (g *gate) Wait(ctx context.Context, since time.Time) bool {
 func (g *gate) Enter(abort func()) (leave func(cancelled bool), ok bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if !time.Now().Before(g.openUntil) {
+	now := time.Now()
+	if !now.Before(g.openUntil) || g.doubts(now) {
 		return nil, false
 	}
-	t := &ticket{abort: abort, fenced: g.alone}
-	g.tickets[t] = true
+	t := &ticket{abort: abort}
+	g.tickets[t], g.admitted = true, now
 	return func(cancelled bool) { g.leave(t, cancelled) }, true
-}
-
-func (g *gate) Fence() func() error {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if !g.alone {
-		return nil
-	}
-	return g.fence
-}
-
-// fence treats data on an open connection like a new request, unless the connection is being drained.
-func (g *gate) fence() error {
-	for since := time.Now(); ; {
-		g.noteAsked()
-		g.mu.Lock()
-		open := g.unfenced || time.Now().Before(g.openUntil)
-		alone, draining := g.alone, time.Since(g.closedAt) < election.DrainTime
-		g.mu.Unlock()
-		if open || draining && !alone {
-			return nil
-		}
-		if !alone || !g.Wait(context.Background(), since) {
-			return errors.New("another location may be active")
-		}
-	}
-}
-
-// liftFence lets open connections continue without a lease, because the profile no longer has singleActive.
-func (g *gate) liftFence() {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.alone, g.unfenced = false, true
 }
 
 func (g *gate) leave(t *ticket, cancelled bool) {
@@ -159,16 +158,15 @@ type gateState struct {
 func (g *gate) set(now time.Time, r *election.Result, serving []gateway.Peer, delay time.Duration) (s gateState) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.alone, g.unfenced = r.Alone, false
+	g.apart = r.Apart
 	wasOpen := now.Before(g.openUntil)
-	if s.open = now.Before(r.OpenUntil); wasOpen {
-		g.closedAt = now
-	} else if g.openUntil.After(g.closedAt) {
-		g.closedAt = g.openUntil
+	if s.open = now.Before(r.OpenUntil); s.open {
+		g.abortAt = r.OpenUntil.Add(election.LeaseGrace)
+	} else if drained := now.Add(election.DrainTime); drained.Before(g.abortAt) {
+		g.abortAt = drained
 	}
 	if s.open != wasOpen || !slices.Equal(serving, g.serving) {
-		close(g.changed)
-		g.changed = make(chan struct{})
+		g.notify()
 	}
 	if g.openUntil, g.serving, g.holdTime = r.OpenUntil, serving, holdTime(now, r, delay); s.open || len(serving) > 0 {
 		g.gapSince = time.Time{}
@@ -181,36 +179,27 @@ func (g *gate) set(now time.Time, r *election.Result, serving []gateway.Peer, de
 
 // drain reports whether the backends of a closed gate may still have requests, and lists those to abort.
 func (g *gate) drain(now time.Time) (busy bool, overdue []*ticket) {
-	closedFor := now.Sub(g.closedAt)
-	if closedFor >= election.DrainTime {
-		overdue = slices.DeleteFunc(slices.Collect(maps.Keys(g.tickets)), func(t *ticket) bool { return g.alone && t.fenced })
+	if !now.Before(g.abortAt) {
+		overdue = slices.Collect(maps.Keys(g.tickets))
 	}
-	if len(overdue) > 0 && g.abortedAt.Before(g.closedAt) {
+	if len(overdue) > 0 && g.abortedAt.Before(g.abortAt) {
 		g.abortedAt = now
 	}
 	working := len(g.tickets) > 0 || now.Sub(g.cancelledAt) < election.AbortTime
-	stopping := closedFor < election.DrainTime+election.AbortTime || now.Sub(g.abortedAt) < election.AbortTime
-	return working && (g.alone || stopping), overdue
+	stopping := now.Sub(g.abortAt) < election.AbortTime || now.Sub(g.abortedAt) < election.AbortTime
+	return working && stopping, overdue
 }
 
 // holdTime returns how long requests wait for a gateway that serves them.
 func holdTime(now time.Time, r *election.Result, delay time.Duration) time.Duration {
-	if r.Cause == election.CauseSwitchover && now.Sub(r.Since) < election.PauseTime+holdMargin {
+	if (r.Cause == election.CauseSwitchover || r.Switchover.To != "") && now.Sub(r.Since) < election.PauseTime+holdMargin {
 		return max(delay+holdMargin, election.PauseTime)
 	}
 	return delay + holdMargin
 }
 
-func (g *gate) noteAsked() {
+func (g *gate) lastAdmitted() time.Time {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.asked = time.Now(); g.alone && !g.asked.Before(g.openUntil) {
-		g.wake()
-	}
-}
-
-func (g *gate) lastAsked() time.Time {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return g.asked
+	return g.admitted
 }

@@ -1,12 +1,10 @@
 package active
 
 import (
-	"cmp"
 	"context"
 	"log/slog"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -17,11 +15,11 @@ import (
 	"meridian/gateway/pipeline"
 	"meridian/healthprobe"
 	"meridian/internal/backoff"
-	"meridian/internal/network/arrivals"
 	"meridian/node/base/lifecycle"
 	"meridian/node/base/members"
 	"meridian/node/base/statefile"
 	"meridian/node/decide/active/primary"
+	"meridian/node/decide/active/replication"
 	"meridian/node/state/election"
 	"meridian/node/state/snapshot"
 	"meridian/routing"
@@ -32,8 +30,8 @@ const (
 	// recheckInterval is how often a suspect active location is probed, so that neither its failure nor
 	// the end of a restart waits for a scheduled probe.
 	recheckInterval = time.Second
-	// unresponsiveTime is longer than a restart.
-	unresponsiveTime = 30 * time.Second
+	// proposalInterval is how long a proposal may take before it is repeated.
+	proposalInterval = time.Second
 )
 
 // Options configures a Service.
@@ -47,8 +45,7 @@ type Options struct {
 	Backends      func(routing.ProfileName) pipeline.Readiness
 	PrimaryProber healthprobe.Prober // runs the primaryCheck of endpoints
 	Leaving       func() bool
-	// Queries and Connections say when the name server and the gateway last had traffic.
-	Queries, Connections func() arrivals.Times
+	Join          []string // the addresses in cluster.join
 	// Recheck probes the active locations of some profiles ahead of their schedule.
 	Recheck func(map[routing.ProfileName]routing.LocationName)
 	Prober  func() *healthprobe.Monitor // may return nil
@@ -60,24 +57,23 @@ type Options struct {
 
 // Service runs the elections of this node, and holds the gates of its gateway.
 type Service struct {
-	primary *primary.Checker
-	opts    Options
-	gates   sync.Map // maps routing.ProfileName to *gate
-	wakeUp  chan struct{}
-	looking atomic.Bool // see lookForSuccessors
-
-	onDisk    atomic.Pointer[savedState] // the last value of saved that has reached the disk
+	opts      Options
+	primary   *primary.Checker
+	replica   *replication.Group
+	gates     sync.Map // maps routing.ProfileName to *gate
+	wakeUp    chan struct{}
 	exchanges exchangeServer
+	resolving atomic.Bool // see resolveDoubts
 
-	mu       sync.Mutex
-	election *election.Election // nil before Start
-	latest   outcome
-	saved    savedState
-	saving   <-chan struct{}       // nil unless a save is in progress
-	voters   []election.Electorate // as last handed to the disk
-	viewsOf  *snapshot.Live
-	views    map[routing.ProfileName]*election.View
-	closing  bool
+	mu         sync.Mutex
+	election   *election.Election // nil before Start
+	latest     outcome
+	saved      election.Saved // as last handed to the disk
+	proposed   election.Records
+	proposedAt time.Time
+	viewsOf    *snapshot.Live
+	views      map[routing.ProfileName]*election.View
+	closing    bool
 
 	// These fields belong to the goroutine that runs follow.
 	callers   map[cluster.NodeID]*caller
@@ -88,20 +84,24 @@ type Service struct {
 
 // outcome is the result of a step. It is immutable.
 type outcome struct {
-	status       *election.Status
-	results      map[routing.ProfileName]election.Result
-	locations    int      // that vote
-	unresponsive []string // those of them that have not replied for unresponsiveTime
-	lacksWitness bool
-	settled      bool
-	news         uint64 // counts the changes that the other nodes should be called about
+	status     *election.Status
+	leaseUntil time.Time
+	results    results
+	quorum     election.Quorum
+	settled    bool
 }
+
+type results = map[routing.ProfileName]election.Result
 
 // New returns a Service and registers its call.
 func New(o Options) *Service {
 	s := &Service{opts: o, wakeUp: make(chan struct{}, 1), callers: map[cluster.NodeID]*caller{}}
 	s.primary = primary.New(primary.Options{
 		Location: routing.LocationName(o.Self.Location), Prober: o.PrimaryProber, Group: o.Group, Changed: s.Wake,
+	})
+	s.replica = replication.New(replication.Options{
+		Self: memberOf(o.Cluster.ID(), &o.Self), Send: o.Cluster.Call, Calls: o.Cluster,
+		State: o.State, Tasks: o.Group, Logger: o.Logger, Changed: s.Wake,
 	})
 	s.exchanges.serve = s.receive
 	s.exchanges.register(o.Cluster)
@@ -110,13 +110,14 @@ func New(o Options) *Service {
 
 // Start starts the elections, and waits until the other nodes have been asked who is active.
 func (s *Service) Start() error {
-	s.restore()
+	saved := s.restore()
+	s.replica.Restore()
 	s.mu.Lock()
-	s.election = election.New(memberOf(s.opts.Cluster.ID(), &s.opts.Self), time.Now(), s.saved, s.voters)
+	s.election = election.New(memberOf(s.opts.Cluster.ID(), &s.opts.Self), time.Now(), saved)
 	s.mu.Unlock()
-	s.followed.results = map[routing.ProfileName]election.Result{}
-	for name, saved := range s.saved {
-		s.followed.results[name] = election.Result{Record: saved.Record}
+	s.followed.results = results{}
+	for name, r := range saved.State.Records {
+		s.followed.results[name] = election.Result{Location: r.Location}
 	}
 	ctx := s.opts.Group.Context()
 	for s.follow() && !s.followed.settled && ctx.Err() == nil {
@@ -126,7 +127,6 @@ func (s *Service) Start() error {
 		for ctx.Err() == nil {
 			s.sleep(ctx, s.follow())
 		}
-		s.flush()
 	})
 	return nil
 }
@@ -150,9 +150,7 @@ func (s *Service) sleep(ctx context.Context, inUse bool) {
 func (s *Service) Of(host string) gateway.Activity {
 	if l := s.opts.Live(); l != nil {
 		if id, single := l.SingleActiveProfile(host); single && !l.DirectHost(host, routing.LocationName(s.opts.Self.Location)) {
-			g := s.gate(l.Service.Plan.Profiles[id].Name)
-			g.noteAsked()
-			return g
+			return s.gate(l.Service.Plan.Profiles[id].Name)
 		}
 	}
 	return nil
@@ -199,9 +197,9 @@ func (s *Service) follow() (inUse bool) {
 		return false
 	}
 	s.followed = now
-	s.updateCallers(len(now.results) > 0, now.news != before.news)
-	s.lookForSuccessors(now.results)
-	if active := activeLocations(now.results); !maps.Equal(active, s.published) {
+	s.updateCallers(len(now.results) > 0, before.status == nil || now.status.Sequence != before.status.Sequence)
+	s.resolveDoubts(now)
+	if active := now.activeLocations(); !maps.Equal(active, s.published) {
 		s.published = active
 		s.opts.Publish(active)
 	}
@@ -222,128 +220,22 @@ func (s *Service) follow() (inUse bool) {
 	return len(now.results) > 0
 }
 
-func activeLocations(results map[routing.ProfileName]election.Result) snapshot.ActiveLocations {
+func (o *outcome) activeLocations() snapshot.ActiveLocations {
 	out := snapshot.ActiveLocations{}
-	for name, r := range results {
+	for name, r := range o.results {
 		out[name] = snapshot.ActiveLocation{
-			Location: r.Location, ByMajority: r.ByMajority, NoMajority: r.NoMajority,
-			Awaited: strings.Join(r.Awaited, ", "), Deposed: r.Deposed, Preferred: r.Preferred,
-			Switching: r.Phase != election.Complete, Unsaved: r.Unsaved,
+			Location: r.Location, ByMajority: o.quorum.ByMajority, TwoLocations: o.hasTwoLocations(),
+			Obstacle: r.Obstacle, Awaited: r.Awaited, Deposed: r.Deposed, Holds: r.Holds,
+			Switching: r.Switchover.To != "", Outdated: r.Outdated,
 		}
 	}
 	return out
 }
 
-// step gives the election some input, if record is not nil, and applies its results to the gates. The
-// outcome has no status before Start, and without a plan.
-func (s *Service) step(record func(*election.Election, time.Time)) outcome {
-	l, known, leaving := s.opts.Live(), s.opts.Cluster.Known(), s.opts.Leaving()
-	backends := map[routing.ProfileName]pipeline.Readiness{}
-	if l != nil {
-		for _, id := range l.SingleActiveProfiles() {
-			name := l.Service.Plan.Profiles[id].Name
-			backends[name] = s.opts.Backends(name)
-		}
-	}
+func (o *outcome) hasTwoLocations() bool { return len(o.quorum.Locations.List()) == 2 }
+
+func (s *Service) outcome() outcome {
 	s.mu.Lock()
-	var overdue []*ticket
-	if s.election != nil && l != nil {
-		if record != nil {
-			record(s.election, time.Now())
-		}
-		overdue = s.stepLocked(l, known, leaving, backends)
-	}
-	out := s.latest
-	s.mu.Unlock()
-	for _, t := range overdue {
-		t.end(true)
-	}
-	return out
-}
-
-func (s *Service) stepLocked(
-	l *snapshot.Live, known []members.Registration, leaving bool, backends map[routing.ProfileName]pipeline.Readiness,
-) (overdue []*ticket) {
-	if s.viewsOf == nil || l.Number > s.viewsOf.Number {
-		before := s.views
-		s.viewsOf, s.views = l, viewsOf(l)
-		for name := range before {
-			if s.views[name] == nil {
-				s.gate(name).liftFence()
-			}
-		}
-	}
-	all, saveDeadline := membersOf(known), time.Now().Add(maxSaveWait)
-	for changed := true; changed; { // a node's own status and saves are part of its input
-		now := time.Now()
-		for name := range s.views {
-			failure, _ := s.primary.Failure(name)
-			s.election.SetChecks(name, election.LocationsOf(s.primary.Passing(name)...), failure != "")
-		}
-		results, local := s.election.Step(now, all, s.views), map[routing.ProfileName]election.Local{}
-		for name, r := range results {
-			g := s.gate(name).set(now, &r, peersOf(r.Serving, known), s.views[name].Delay)
-			local[name] = election.Local{
-				Ready: backends[name] == pipeline.Ready, Broken: backends[name] == pipeline.Broken,
-				Busy: g.busy, Serving: g.open && !s.closing,
-			}
-			overdue = append(overdue, g.overdue...)
-		}
-		var status *election.Status
-		status, changed = s.election.Publish(leaving, func(name routing.ProfileName) election.Local { return local[name] })
-		s.latest = outcome{
-			status: status, results: results, settled: s.election.Settled(), news: s.latest.news,
-			locations: s.election.Locations(), unresponsive: s.election.Unresponsive(unresponsiveTime),
-			lacksWitness: s.election.LacksWitness(),
-		}
-		if changed {
-			s.latest.news++
-			s.Wake()
-		} else {
-			changed = s.saveChanges(saveDeadline)
-		}
-	}
-	return overdue
-}
-
-func viewsOf(l *snapshot.Live) map[routing.ProfileName]*election.View {
-	out := map[routing.ProfileName]*election.View{}
-	for _, id := range l.SingleActiveProfiles() {
-		out[l.Service.Plan.Profiles[id].Name] = l.ElectionView(id)
-	}
-	return out
-}
-
-func memberOf(id cluster.NodeID, n *intent.Node) election.Member {
-	return election.Member{
-		ID: election.NodeID(id), Location: routing.LocationName(n.Location),
-		Gateway: n.Has(intent.RoleGateway), NameServer: n.Has(intent.RoleDNS),
-		Voter: n.Has(intent.RoleProbe) && !n.Disposable(),
-	}
-}
-
-// membersOf lists the nodes, oldest first. Nodes that come and go vote only in a location without others.
-// Only nodes with the probe role vote, so a location without such a node has no vote.
-func membersOf(known []members.Registration) []election.Member {
-	sorted := slices.SortedFunc(slices.Values(known), func(a, b members.Registration) int {
-		return cmp.Or(cmp.Compare(a.Registered, b.Registered), cmp.Compare(a.ID, b.ID))
-	})
-	out, hasVoter := make([]election.Member, len(sorted)), map[routing.LocationName]bool{}
-	for i := range sorted {
-		out[i] = memberOf(sorted[i].ID, &sorted[i].Node)
-		hasVoter[out[i].Location] = hasVoter[out[i].Location] || out[i].Voter
-	}
-	for i := range out {
-		out[i].Voter = out[i].Voter || !hasVoter[out[i].Location] && sorted[i].Has(intent.RoleProbe)
-	}
-	return out
-}
-
-func peersOf(ids []election.NodeID, known []members.Registration) (out []gateway.Peer) {
-	for i := range known {
-		if n := &known[i]; slices.Contains(ids, election.NodeID(n.ID)) {
-			out = append(out, gateway.Peer{Node: n.Name, Location: n.Place})
-		}
-	}
-	return out
+	defer s.mu.Unlock()
+	return s.latest
 }

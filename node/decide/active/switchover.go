@@ -2,6 +2,8 @@ package active
 
 import (
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -9,13 +11,18 @@ import (
 	"meridian/admin/api"
 	"meridian/configs"
 	"meridian/healthprobe"
+	"meridian/internal/backoff"
 	"meridian/node/state/election"
 	"meridian/node/state/snapshot"
 	"meridian/routing"
 )
 
-// pollInterval is how often a command checks whether it has taken effect.
-const pollInterval = 20 * time.Millisecond
+const (
+	// pollInterval is how often a command checks whether it has taken effect.
+	pollInterval = 20 * time.Millisecond
+	// commitTimeout allows for the election of a new leader.
+	commitTimeout = 5 * time.Second
+)
 
 // command is an operator's change of a profile's Record.
 type command struct {
@@ -50,24 +57,62 @@ func (c *command) refusal(kind api.Kind, err error) error {
 		c.Property, c.profile, c.location, err)
 }
 
-// run applies a command, and waits until done is true and the nodes in contact know the result.
-func (s *Service) run(ctx context.Context, c *command, apply func(*election.Election) error, done func() bool) error {
-	err := errNotStarted
-	s.step(func(e *election.Election, _ time.Time) {
-		if err = e.CheckChange(c.profile); err == nil {
-			err = apply(e)
+// edit returns the Record that a command wants.
+type edit = func(*election.Election) (election.Record, error)
+
+// run commits a command, and waits until done is true and the nodes in contact know the result.
+func (s *Service) run(ctx context.Context, c *command, change edit, done func() bool) (err error) {
+	unchanged := func(e *election.Election) (election.Record, error) { return e.Record(c.profile) }
+	deadline := time.Now().Add(commitTimeout)
+	for range backoff.Polls(ctx.Done(), pollInterval) {
+		if _, c.Noop, err = s.prepare(c.profile, change); !errors.Is(err, election.ErrPending) || time.Now().After(deadline) {
+			break
 		}
-	})
+	}
+	if err == nil && !c.Noop && !c.DryRun {
+		// A proposal that cannot be saved would otherwise take effect whenever the disks work again.
+		if err = s.commit(ctx, c.profile, unchanged); err == nil {
+			err = s.commit(ctx, c.profile, change)
+		}
+	}
 	if c.Reached = true; err != nil || c.DryRun || c.Wait == api.WaitNone {
 		return c.refusal(api.Conflict, err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.timeout)
 	defer cancel()
-	for (!done() || !s.isShared(c.profile)) && ctx.Err() == nil {
-		time.Sleep(pollInterval)
+	for (!done() || !s.isShared(c.profile)) && backoff.Sleep(ctx.Done(), pollInterval) {
 	}
 	c.Reached = done()
 	return nil
+}
+
+// prepare returns the Record to propose, and whether that equals the present one.
+func (s *Service) prepare(name routing.ProfileName, change edit) (next election.Record, same bool, err error) {
+	err = errNotStarted
+	s.step(func(e *election.Election, _ time.Time) {
+		present, _ := e.Record(name)
+		next, err = change(e)
+		same = next == present
+	})
+	return next, same, err
+}
+
+// commit proposes a change until the Record has a new version and includes the change.
+func (s *Service) commit(ctx context.Context, name routing.ProfileName, change edit) error {
+	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
+	defer cancel()
+	var proposed election.Record
+	var proposedAt time.Time
+	for range backoff.Polls(ctx.Done(), pollInterval) {
+		next, same, err := s.prepare(name, change)
+		if isNew := next.Version != proposed.Version; err != nil || same && isNew && !proposedAt.IsZero() {
+			return err
+		} else if isNew || time.Since(proposedAt) >= proposalInterval {
+			proposed, proposedAt = next, time.Now()
+			s.step(func(e *election.Election, _ time.Time) { s.replica.Propose(e.Proposer(), election.Records{name: next}) })
+		}
+	}
+	return errors.New("too few nodes have saved it. Check their disks, and then run: meridian status")
 }
 
 func (s *Service) isShared(name routing.ProfileName) bool {
@@ -90,25 +135,13 @@ func (s *Service) Switchover(ctx context.Context, profile, to string, pause bool
 			Text: "the application in " + to + " fails now. Unless the promotion fixes that, requests will fail",
 		})
 	}
-	failures, err := s.testDisks(ctx, moves{c.profile: {To: c.location, Cause: election.CauseSwitchover}})
-	if err != nil {
-		return api.Change{}, err
-	}
-	err = s.run(ctx, c, func(e *election.Election) error {
-		err := e.CheckSwitchover(c.profile, c.location, pause)
-		if failed := failures[c.profile]; err == nil && failed != "" {
-			err = fmt.Errorf("nodes in %s cannot write to their disks, so the change could be lost in a restart. %s",
-				configs.Listed(failed.List()), diskRemedy(c.profile))
-		}
-		if err == nil && !t.DryRun {
-			e.Switchover(c.profile, c.location, pause)
-		}
-		return err
+	err = s.run(ctx, c, func(e *election.Election) (election.Record, error) {
+		return e.Switchover(c.profile, c.location, pause)
 	}, func() bool {
-		r := s.outcome().results[c.profile]
-		paused := pause && r.Location == c.location && r.Drained
-		return paused || s.IsActive(c.profile, c.location)
+		r := s.outcome().results[c.profile].Switchover
+		return pause && r.To == c.location && r.Drained || s.IsActive(c.profile, c.location)
 	})
+	c.Noop = false // a repeated command continues to wait
 	if r := s.outcome().results[c.profile]; !t.DryRun {
 		serves := s.IsActive(c.profile, r.Location)
 		c.Notes = append(c.Notes, describeSwitchover(c.profile, &r, serves, l.FollowsPrimary(c.profile)))
@@ -121,13 +154,13 @@ func describeSwitchover(name routing.ProfileName, r *election.Result, serves, fo
 	var next string
 	switch {
 	case serves:
-		return fmt.Sprintf("%s is the active location of %s%s", r.Location, name, because(r.Record))
-	case r.Unsaved != "":
-		return describeUnsaved(name, r)
-	case !r.Drained:
+		return fmt.Sprintf("%s is the active location of %s%s", r.Location, name, because(r))
+	case r.Switchover.To == "":
+		return fmt.Sprintf("%s is the active location of %s, but does not serve. For the reason, run: meridian status", r.Location, name)
+	case !r.Switchover.Drained:
 		return fmt.Sprintf("%s may still have requests for %s, so do not promote the database in %s yet. To keep waiting, "+
 			"repeat the switchover command", r.Previous, name, r.Location)
-	case r.Phase == election.Paused:
+	case r.Switchover.Paused:
 		next = fmt.Sprintf("Promote the database in %s, and then run: meridian profile switchover %s %[1]s", r.Location, name)
 	default:
 		next = string(r.Location) + " opens as soon as it passes its checks, so check its application and database"
@@ -148,40 +181,25 @@ func (s *Service) Release(ctx context.Context, profile, location string, t api.C
 	if err != nil {
 		return api.Change{}, err
 	}
-	err = s.run(ctx, c, func(e *election.Election) error {
-		if c.Noop = !s.latest.results[c.profile].Deposed.Has(c.location); !c.Noop && !t.DryRun {
-			e.Release(c.profile, c.location, false)
-			c.Notes = append(c.Notes, fmt.Sprintf("%s is a standby again. To make it active, see: "+
-				"meridian profile switchover --help", location))
-		}
-		return nil
-	}, func() bool { return t.DryRun || !s.opts.Live().Active[c.profile].Deposed.Has(c.location) })
+	err = s.run(ctx, c, func(e *election.Election) (election.Record, error) {
+		return e.Release(c.profile, c.location)
+	}, func() bool { return !s.opts.Live().Active[c.profile].Deposed.Has(c.location) })
+	if !c.Noop && !t.DryRun {
+		c.Notes = append(c.Notes, fmt.Sprintf("%s is a standby again. To make it active, see: "+
+			"meridian profile switchover --help", location))
+	}
 	return c.Change, err
 }
 
-// ReleaseTarget lets profiles return to a deposed location, because an operator has released a health
-// check with failback: manual there. It returns their names.
-func (s *Service) ReleaseTarget(target healthprobe.TargetID) (released []string) {
-	l := s.opts.Live()
-	if l == nil || l.Index.Monitor[target] == nil || l.Index.Monitor[target].Check.Failback != healthprobe.FailbackManual {
-		return nil
-	}
-	m := l.Index.Monitor[target]
+// ActivationDetail returns the detail of the override that activates a location now.
+func (s *Service) ActivationDetail(name routing.ProfileName, location routing.LocationName) (detail json.RawMessage) {
 	s.step(func(e *election.Election, _ time.Time) {
-		for _, id := range l.SingleActiveProfiles() {
-			name, at := l.Service.Plan.Profiles[id].Name, l.HomeOf(m)
-			applies := m.Gateway != "" || slices.Contains(l.OwnTargetsIn(id, at), target)
-			if applies && s.latest.results[name].Deposed.Has(at) {
-				e.Release(name, at, true)
-				released = append(released, string(name))
-			}
-		}
+		detail, _ = json.Marshal(e.NextActivation(name, location)) // it has only a string and a number
 	})
-	return released
+	return detail
 }
 
-// releaseStandbys ends the manual failback of targets that have recovered in a location that was not
-// deposed.
+// releaseStandbys ends the manual failback of targets that have recovered. The Record keeps a stale location passive.
 func (s *Service) releaseStandbys(l *snapshot.Live) {
 	manual := func(m configs.Monitor) bool { return m.Check.Failback == healthprobe.FailbackManual }
 	if len(l.Active) == 0 || s.opts.Prober() == nil || !slices.ContainsFunc(l.Service.Monitors, manual) {

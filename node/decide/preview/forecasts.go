@@ -77,7 +77,7 @@ func (f *Forecasts) Forecast(ctx context.Context, in api.Scenario) (api.Forecast
 	if err != nil {
 		return api.Forecast{}, err
 	}
-	after = l.AfterFailover(g, s.withHealth(after))
+	after = l.AfterFailover(g, s.withHealth(after), s.lost)
 	clients, about := f.clients(ctx, l, minQueries)
 	profiles, left := selectProfiles(l, g, clients)
 	for _, text := range append([]string{string(s.profile)}, in.Only...) {

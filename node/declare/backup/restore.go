@@ -100,7 +100,7 @@ func (r *reader) unpack(ctx context.Context, state *statefile.Dir, records *repl
 	if err := json.Unmarshal(entries[planEntry], &plan); err != nil {
 		return fmt.Errorf("reading %s: %w", planEntry, err)
 	}
-	if err := plan.Restore(ctx, state, records, document); err != nil {
+	if err := cmp.Or(plan.Restore(ctx, state, records, document), state.SaveJSON(statefile.Restored, true)); err != nil {
 		return err
 	}
 	for i, t := range r.Records.Tables {

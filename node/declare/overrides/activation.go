@@ -10,7 +10,6 @@ import (
 	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/internal/backoff"
-	"meridian/internal/catalogue"
 	"meridian/node/state/snapshot"
 	"meridian/routing"
 )
@@ -45,15 +44,13 @@ func checkActivation(g *snapshot.Generation, in intent.Input, c intent.Command) 
 	return nil
 }
 
-// checkDisks rejects a change that would move a profile with singleActive, if the nodes cannot save the move.
-// Overrides can always be reset.
-func (o *Overrides) checkDisks(ctx context.Context, l, next *snapshot.Live, c intent.Command) error {
-	if len(l.SingleActiveProfiles()) == 0 || c.Reset || slices.Contains(c.Bypass, catalogue.CheckStored) {
-		return nil
+// numberActivations adds the detail to each command that activates a location.
+func (o *Overrides) numberActivations(commands []intent.Command) {
+	for i, c := range commands {
+		if c.Property == intent.ActiveLocation && !c.Reset {
+			commands[i].Detail = o.opts.ActivationDetail(routing.ProfileName(c.Object.Name()), routing.LocationName(c.Text))
+		}
 	}
-	return o.opts.CheckDisks(ctx, &snapshot.Live{
-		Folding: next.Folding, Outcome: next.Outcome, Snapshot: next.SnapshotFrom(l, snapshot.Changes{Nodes: true}),
-	})
 }
 
 // activationNotes qualifies a forecast while a location is activated, because forecasts follow only
@@ -87,12 +84,12 @@ func (o *Overrides) contactFindings(l *snapshot.Live, c intent.Command) []api.Fi
 		switch forced := string(l.ForcedLocation(id)); {
 		case slices.Contains(silent, forced):
 			effect = forced + " cannot learn of this, so it remains the active location until it is in contact again"
-		case l.FollowsPrimary(name):
-			effect = "Without the override, " + c.Object.Name() + " stops if its primaryCheck does not respond"
 		case l.Active[name].ByMajority:
 			effect = "Without the override, " + c.Object.Name() + " is not served by nodes that lack a majority"
+		case l.FollowsPrimary(name):
+			effect = "Without the override, " + c.Object.Name() + " stops if its primaryCheck does not pass"
 		default:
-			effect = "If they are still running, they can take over " + c.Object.Name() + " while " + forced + " serves it too"
+			effect = "Without the override, " + c.Object.Name() + " is not served after a restart of the nodes in " + forced
 		}
 	}
 	text := fmt.Sprintf("nodes in %s are out of contact. %s", configs.Listed(silent), effect)

@@ -1,8 +1,7 @@
 package overrides
 
 import (
-	"context"
-	"errors"
+	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
@@ -11,7 +10,6 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster"
 	"meridian/cluster/intent"
-	"meridian/internal/catalogue"
 	"meridian/node/base/members"
 	"meridian/node/nodetest"
 	"meridian/node/state/election"
@@ -25,7 +23,7 @@ func openSingleActive(t *testing.T) *Overrides {
 	t.Helper()
 	o := openWith(t, nodetest.New(t), nodetest.SingleActive, nil)
 	o.opts.IsActive = func(routing.ProfileName, routing.LocationName) bool { return true }
-	o.opts.CheckDisks = func(context.Context, *snapshot.Live) error { return nil }
+	o.opts.ActivationDetail = func(routing.ProfileName, routing.LocationName) json.RawMessage { return nil }
 	return o
 }
 
@@ -35,30 +33,6 @@ func activate(profile, location string) []api.Switch {
 		Object: string(intent.ProfileActivationObject(profile)), Property: string(intent.ActiveLocation),
 		Text: location, Reset: location == "",
 	}}
-}
-
-func TestChangeIsRefusedIfItsMoveCannotBeSaved(t *testing.T) {
-	errDisks := errors.New("bad disks")
-	o := openSingleActive(t)
-	o.opts.CheckDisks = func(_ context.Context, next *snapshot.Live) error {
-		v := next.ElectionView(next.SingleActiveProfiles()[0])
-		if v.Forced != "westeurope" && v.Candidates[0].Fitness != election.Disabled {
-			t.Errorf("got %+v, want the view after the change", v)
-		}
-		return errDisks
-	}
-	for _, change := range [][]api.Switch{disableLocation("westus2"), activate("db", "westeurope")} {
-		if _, err := o.Switch(t.Context(), change, terms()); !errors.Is(err, errDisks) {
-			t.Errorf("%+v: got %v, want %v", change, err, errDisks)
-		}
-		if _, err := o.Switch(t.Context(), change, terms(catalogue.CheckStored)); err != nil {
-			t.Errorf("%+v with a bypass: %v", change, err)
-		}
-		reset := []api.Switch{{Object: change[0].Object, Property: change[0].Property, Reset: true}}
-		if _, err := o.Switch(t.Context(), reset, terms()); err != nil {
-			t.Errorf("%+v: %v", reset, err)
-		}
-	}
 }
 
 func TestActivate(t *testing.T) {
@@ -158,7 +132,7 @@ func TestEndingAnActivationWarnsOfTheRuleThatReturns(t *testing.T) {
 	}
 	o.opts.Members = withPeer{o.opts.Members, time.Now().Add(-time.Minute)}
 	p := o.opts.Publisher.(*publisher.Publisher)
-	for byMajority, want := range map[bool]string{true: "lack a majority", false: "while westeurope serves it too"} {
+	for byMajority, want := range map[bool]string{true: "lack a majority", false: "after a restart"} {
 		p.UpdateActive(snapshot.ActiveLocations{"db": {Location: "westeurope", ByMajority: byMajority}})
 		p.Flush()
 		c, err := o.Switch(t.Context(), activate("db", ""), dry)
@@ -183,7 +157,7 @@ func TestPreviewsKeepActiveLocation(t *testing.T) {
 		return strings.Contains(fmt.Sprint(c.Answers.Profiles), "{db ")
 	}
 	unrelated := []api.Switch{{Object: "endpoint/blog/us", Property: "endpointStatus", Text: snapshot.Disabled}}
-	p.UpdateActive(snapshot.ActiveLocations{"db": {Location: "westus2", NoMajority: true}})
+	p.UpdateActive(snapshot.ActiveLocations{"db": {Location: "westus2", Obstacle: election.NoMajority}})
 	if changes(unrelated) || !changes(activate("db", "westeurope")) {
 		t.Error("without a majority, only an activation should change the answers of db")
 	}

@@ -123,6 +123,7 @@ func (o *Overrides) accept(ctx context.Context, commands []intent.Command, t api
 	for i := range commands { // the audit log has the whole reason
 		commands[i].Reason = shorten.To(commands[i].Reason, intent.MaxReason)
 	}
+	o.numberActivations(commands)
 	before := o.inputFor(l.Generation, commands)
 	now := time.Now()
 	drafts, notes, err := draft(l.Generation, before, commands)

@@ -2,6 +2,7 @@ package overrides
 
 import (
 	"context"
+	"encoding/json"
 	"sync"
 	"time"
 
@@ -26,8 +27,8 @@ type Options struct {
 	CheckRelay func(ctx context.Context, l *snapshot.Live, off routing.LocationName) error
 	// IsActive reports whether a location has taken over a profile with singleActive.
 	IsActive func(routing.ProfileName, routing.LocationName) bool
-	// CheckDisks returns an error if next would move such a profile, but the nodes cannot save that.
-	CheckDisks func(ctx context.Context, next *snapshot.Live) error
+	// ActivationDetail returns the detail of an override that activates a location for such a profile.
+	ActivationDetail func(routing.ProfileName, routing.LocationName) json.RawMessage
 }
 
 // Overrides accepts overrides and applies them on all nodes. It implements

@@ -42,11 +42,7 @@ func (o *Overrides) runSafetyChecks(
 			return nil, err
 		}
 	}
-	warnings, err := checkApplications(l, next, commands)
-	if err != nil {
-		return nil, err
-	}
-	return warnings, o.checkDisks(ctx, l, next, commands[0])
+	return checkApplications(l, next, commands)
 }
 
 // checkLocation rejects enabling a location whose gateways are down, and disabling one

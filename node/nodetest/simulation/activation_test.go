@@ -51,12 +51,6 @@ func TestActivationWithoutMajority(t *testing.T) {
 		inActiveWorld(t, gatewayWorld(3, network), "", func(a *activeWorld) {
 			a.left[witnessRegion].Store(true)
 			a.left[preferredRegion].Store(uneven)
-			activate := func(location string) {
-				change := api.Switch{Object: "profileActivation/www", Property: "activeLocation", Text: location}
-				change.Reset = location == ""
-				overrides := a.serving(standbyRegion).Declare.Overrides
-				a.check(completed(overrides.Switch(a.t.Context(), []api.Switch{change}, operatorOptions())))
-			}
 			a.expectNoFailures("start", 3*time.Second, "0")
 			a.net.setFaults(a.world.With(
 				world.Fault{Kind: world.Dark, Region: preferredRegion}, world.Fault{Kind: world.Dark, Region: witnessRegion}))
@@ -66,12 +60,12 @@ func TestActivationWithoutMajority(t *testing.T) {
 				strings.Contains(text, "too few backends") || strings.Contains(text, "all clients of www") {
 				a.t.Errorf("got the problems %s, want the lost majority, and nothing about healthy backends", text)
 			}
-			activate(simLocations()[standbyRegion])
+			a.check(a.activate(a.serving(standbyRegion), standbyRegion))
 			a.expect("activation", 5*time.Second, "1")
 			a.expectNoFailures("alone", 10*time.Second, "1")
 			a.repair()
 			a.expect("return of the majority", 30*time.Second, "1")
-			activate("")
+			a.check(a.activate(a.serving(standbyRegion), world.Nowhere))
 			a.expectNoFailures("end of the activation", 30*time.Second, "1")
 		})
 	}

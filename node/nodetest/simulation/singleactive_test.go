@@ -279,6 +279,8 @@ func TestSingleActivePlannedSwitchAndRollingRestart(t *testing.T) {
 			enable := a.disablePreferred()
 			a.expectNoFailures("switch", 6*time.Second, "0?1")
 			enable()
+			a.expectNoFailures("end of the override", 20*time.Second, "1")
+			a.switchBack()
 			a.expectNoFailures("switch back", 6*time.Second, "1?0")
 			for region := range w.Regions {
 				// A connection that is made just as the listener closes would be reset.
@@ -370,7 +372,9 @@ func TestSingleActiveFollowsTheApplication(t *testing.T) {
 			for id := range a.serving(standbyRegion).State.Publisher.Load().Index.Monitor {
 				a.execute(world.Command{Region: standbyRegion, Args: []string{"health", "release", string(id)}})
 			}
-			a.expectNoFailures("release", 15*time.Second, "1?0")
+			a.expectNoFailures("release of the health checks", 15*time.Second, "1")
+			a.switchBack()
+			a.expectNoFailures("switchover", 5*time.Second, "1?0")
 			a.setApp(preferredRegion, false)
 			a.expect("second failure", 18*time.Second, "1")
 		})
@@ -379,14 +383,14 @@ func TestSingleActiveFollowsTheApplication(t *testing.T) {
 
 func TestSingleActiveSurvivesTheLossOfARegion(t *testing.T) {
 	longtest.MarkUnlessRace(t)
-	for _, w := range []world.World{gatewayWorld(3, world.Peering), gatewayWorld(2, world.Flat)} {
+	for _, w := range []world.World{gatewayWorld(3, world.Peering), gatewayWorld(3, world.Flat)} {
 		inActiveWorld(t, w, "", func(a *activeWorld) {
 			a.inject(world.Dark, standbyRegion)
 			a.expect("dark standby", 25*time.Second, "0")
 			a.repair()
 			a.expect("its return", 15*time.Second, "0")
 			a.inject(world.Dark, preferredRegion)
-			a.expect("dark active location", 16*time.Second, "0?1")
+			a.expect("dark active location", 12*time.Second, "0?1")
 			a.expect("while it is dark", 10*time.Second, "1")
 			a.repair()
 			a.expect("its return", 40*time.Second, "1")
@@ -399,6 +403,93 @@ func TestSingleActiveSurvivesTheLossOfARegion(t *testing.T) {
 			a.expect("crash", 16*time.Second, "0?1")
 		})
 	}
+}
+
+// activate activates a region at a node, or ends the activation if the region is world.Nowhere.
+func (c *worldCluster) activate(n *node.Node, region int) error {
+	change := api.Switch{Object: "profileActivation/www", Property: "activeLocation", Reset: region == world.Nowhere}
+	if !change.Reset {
+		change.Text = simLocations()[region]
+	}
+	return completed(n.Declare.Overrides.Switch(c.t.Context(), []api.Switch{change}, operatorOptions()))
+}
+
+// expectAdvice checks that the status of a region's node has a text.
+func (a *activeWorld) expectAdvice(region int, want string) {
+	a.t.Helper()
+	status := must[api.Status](a.t)(a.serving(region).API.Views.Status(a.t.Context()))
+	if text := fmt.Sprint(status.Problems); !strings.Contains(text, want) {
+		a.t.Errorf("got the problems %s, want %q", text, want)
+	}
+}
+
+func TestTwoLocationsWaitForAnOperator(t *testing.T) {
+	longtest.MarkUnlessRace(t)
+	inActiveWorld(t, gatewayWorld(2, world.Flat), "", func(a *activeWorld) {
+		a.partition(preferredRegion, standbyRegion)
+		a.expect("link cut", 40*time.Second, "0")
+		a.partition()
+		a.expect("repair", 20*time.Second, "0")
+		a.inject(world.Dark, preferredRegion)
+		a.expect("dark active location", 40*time.Second, "0?")
+		a.expectAdvice(standbyRegion, "run: meridian profile activate www "+simLocations()[standbyRegion])
+		a.check(a.activate(a.serving(standbyRegion), standbyRegion))
+		a.expect("activation", 3*time.Second, "1")
+		a.check(a.activate(a.serving(standbyRegion), world.Nowhere))
+		a.expectNoFailures("end of the activation", 20*time.Second, "1")
+		a.repair()
+		a.expect("return", 10*time.Second, "1")
+		a.expectNoFailures("deposed", 20*time.Second, "1")
+		a.switchBack()
+		a.expectNoFailures("switchover", 3*time.Second, "1?0")
+	})
+}
+
+// TestRivalActivationsStopTheService activates each side of a partition. The applications overlap until it heals.
+func TestRivalActivationsStopTheService(t *testing.T) {
+	longtest.MarkUnlessRace(t)
+	inActiveWorld(t, gatewayWorld(2, world.Flat), "", func(a *activeWorld) {
+		a.left[preferredRegion].Store(true)
+		a.left[standbyRegion].Store(true)
+		a.partition(preferredRegion, standbyRegion)
+		time.Sleep(15 * time.Second)
+		for region := range a.world.Regions {
+			a.check(a.activate(a.serving(region), region))
+		}
+		a.partition()
+		a.expect("repair", 15*time.Second, "0?")
+		a.left[preferredRegion].Store(false)
+		a.left[standbyRegion].Store(false)
+		a.expect("rivals", 20*time.Second, "")
+		a.expectAdvice(preferredRegion, "have been active at the same time")
+		a.check(a.activate(a.serving(preferredRegion), standbyRegion))
+		a.expect("decision", 5*time.Second, "1")
+	})
+}
+
+func TestForgettingLostVotersStartsANewGroup(t *testing.T) {
+	longtest.MarkUnlessRace(t)
+	inActiveWorld(t, gatewayWorld(3, world.Flat), "", func(a *activeWorld) {
+		for _, region := range []int{witnessRegion, preferredRegion} {
+			a.kill(region)
+			a.check(os.RemoveAll(a.dataDir(region)))
+		}
+		a.start(witnessRegion)
+		a.start(preferredRegion)
+		a.expect("two rebuilt voters", time.Minute, "0?")
+		a.expectAdvice(standbyRegion, "meridian nodes forget")
+		for _, region := range []int{witnessRegion, preferredRegion} {
+			_, err := a.serving(standbyRegion).API.Views.ForgetNode(a.t.Context(), a.net.machines[region].name, operatorOptions())
+			a.check(err)
+		}
+		a.expect("new group", 20*time.Second, "")
+		a.check(a.activate(a.serving(standbyRegion), preferredRegion))
+		a.check(a.activate(a.serving(standbyRegion), world.Nowhere))
+		a.check(a.releaseLocation(a.serving(standbyRegion), standbyRegion))
+		a.expect("activation", 20*time.Second, "0")
+		a.kill(preferredRegion)
+		a.expect("crash", 12*time.Second, "0?1")
+	})
 }
 
 func TestSingleActiveInPartitions(t *testing.T) {
@@ -433,13 +524,16 @@ func TestSingleActiveRebuiltNodeVotes(t *testing.T) {
 	})
 }
 
-func TestSingleActiveBackupKeepsTheDeposedLocation(t *testing.T) {
+func TestRestoredClusterWaitsForAnOperator(t *testing.T) {
 	longtest.MarkUnlessRace(t)
 	inActiveWorld(t, gatewayWorld(3, world.Flat), "", func(a *activeWorld) {
-		a.kill(preferredRegion)
-		a.expect("crash", 20*time.Second, "0?1")
+		a.check(a.activate(a.serving(standbyRegion), preferredRegion))
 		archive, err := takeBackup(a.t.Context(), a.nodes[standbyRegion].node)
 		a.check(err)
+		a.check(a.activate(a.serving(standbyRegion), world.Nowhere))
+		a.expect("backup", 5*time.Second, "0")
+		a.kill(preferredRegion)
+		a.expect("crash", 20*time.Second, "0?1")
 		a.kill(standbyRegion)
 		a.kill(witnessRegion)
 		for region := range a.world.Regions {
@@ -449,8 +543,11 @@ func TestSingleActiveBackupKeepsTheDeposedLocation(t *testing.T) {
 		a.check(err)
 		for region := range a.world.Regions {
 			a.start(region)
-			a.expect(fmt.Sprint("start of node ", region), 40*time.Second, "1?")
+			a.expect(fmt.Sprint("start of node ", region), 40*time.Second, "")
 		}
+		a.expectAdvice(standbyRegion, "meridian profile activate www LOCATION")
+		a.check(a.activate(a.serving(standbyRegion), standbyRegion))
+		a.expect("activation", 5*time.Second, "1")
 		a.expectNoFailures("restored cluster", 5*time.Second, "1")
 	})
 }

@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"meridian/internal/testing/world"
-	"meridian/node"
-	"meridian/routing"
 )
 
 // This file holds the events of TestStandbyWorlds. Each reports whether it was possible.
@@ -19,7 +17,10 @@ func (r *standbyRun) nextEvent() {
 		r.loseNode, r.loseNode, r.loseRegion, r.loseRegion, r.loseApp, r.partition, r.partition, r.reboot,
 		r.bootNode, r.bootNode, r.bootRegion, r.bootRegion, r.bootRegion, r.bootRegion,
 		r.repairNetwork, r.repairNetwork, r.repairNetwork, r.repairNetwork,
-		r.rebuild, r.rebuild, r.rebuild, r.switchToStandby, r.release, r.release, r.promote, r.promote, r.promote,
+		r.rebuild, r.rebuild, r.rebuild, r.switchToStandby, r.release, r.release,
+		r.promote, r.promote, r.promote, r.promote, r.demote, r.restartDatabase, r.restartDatabase,
+		r.hangDisk, r.hangDisk, r.withdraw, r.withdraw, r.withdraw, r.reorder, r.reorder, r.restore,
+		r.rescue, r.rescue, r.rescue, r.rescue, r.automate, r.automate,
 	}
 	for done := false; !done; {
 		done = oneOf(r.random, events...)()
@@ -66,7 +67,7 @@ func (r *standbyRun) setPower(addresses []netip.Addr, on bool) {
 func (r *standbyRun) stopNodes(power bool, machines ...int) {
 	for _, i := range machines {
 		r.setPower(r.net.machines[i].nodeAddresses(), power)
-		r.locked(func(m *standbyModel) { m.nodes[i].running, m.nodes[i].steady = false, false })
+		r.locked(func(m *standbyModel) { m.nodes[i].running, m.nodes[i].steady, m.faulty = false, false, true })
 	}
 	r.locked((*standbyModel).update)
 	for _, i := range machines {
@@ -78,7 +79,7 @@ func (r *standbyRun) startNodes(machines ...int) {
 	for _, i := range machines {
 		if r.nodes[i] == nil {
 			r.setPower(r.net.machines[i].nodeAddresses(), true)
-			r.locked(func(m *standbyModel) { m.nodes[i].running, m.nodes[i].mayVote = true, true })
+			r.locked(func(m *standbyModel) { m.nodes[i].running, m.nodes[i].mayVote, m.nodes[i].hung = true, true, false })
 			r.start(i)
 		}
 	}
@@ -164,18 +165,22 @@ func (r *standbyRun) bootRegion() bool {
 	return ok
 }
 
-// rebuild replaces the stopped machines of a region, or else a running one. As the manual requires, the new
-// nodes can reach the cluster.
+// rebuild replaces the stopped machines of a region, or else a running one, whatever the state of the network.
 func (r *standbyRun) rebuild() bool {
 	machine, stopped := r.choose(len(r.nodes), func(i int) bool { return r.nodes[i] == nil })
-	_, survivor := r.choose(len(r.nodes), func(i int) bool { return r.model.nodes[i].steady })
-	if !r.settled || !survivor || r.model.partitioned() || !stopped && r.random.IntN(3) > 0 {
+	if !r.settled || !stopped && r.random.IntN(3) > 0 {
 		return false
 	}
 	machines := []int{r.random.IntN(len(r.nodes))}
 	if stopped {
 		running := func(i int) bool { return r.nodes[i] != nil }
 		machines = slices.DeleteFunc(r.machinesIn(r.net.machines[machine].region), running)
+	}
+	// A cluster in which no other location of the profile remembers anything cannot be told from a new one.
+	if _, ok := r.choose(r.setup.candidates(), func(i int) bool {
+		return i != r.net.machines[machines[0]].region && !r.model.anyNode(i, func(n modelNode) bool { return n.rebuilt })
+	}); !ok {
+		return false
 	}
 	offset := oneOf(r.random, 0, standbyAddressOffset)
 	r.begin("nodes %v are rebuilt with the address offset %d", machines, offset)
@@ -184,7 +189,7 @@ func (r *standbyRun) rebuild() bool {
 	for _, i := range machines {
 		r.check(os.RemoveAll(r.dataDir(i)))
 		r.net.machines[i] = r.firstSites[i].shifted(offset)
-		r.locked(func(m *standbyModel) { m.nodes[i].rebuilt, m.nodes[i].rebuiltAt = true, time.Now() })
+		r.locked(func(m *standbyModel) { m.nodes[i].rebuilt = true })
 	}
 	r.startRegion(r.net.machines[machines[0]].region)
 	r.settle()
@@ -231,103 +236,80 @@ func (r *standbyRun) repairNetwork() bool {
 func (r *standbyRun) repairAll() {
 	r.repairNetwork()
 	r.begin("everything starts")
+	r.locked(func(m *standbyModel) {
+		for i := range m.nodes {
+			m.nodes[i].hung = false
+		}
+	})
 	for region := range r.world.Regions {
 		r.startRegion(region)
 	}
 }
 
-// promote makes another database the primary, as Patroni would.
+// hangDisk makes the writes of a node fail as they do on a hung disk, or ends that.
+func (r *standbyRun) hangDisk() bool {
+	machine, ok := r.choose(len(r.nodes), func(i int) bool { return r.serving(i) != nil })
+	if ok {
+		r.begin("the disk of node %d hangs: %t", machine, !r.model.nodes[machine].hung)
+		r.locked(func(m *standbyModel) { m.nodes[machine].hung = !m.nodes[machine].hung })
+	}
+	return ok
+}
+
+// promote makes another database the primary. Patroni demotes the previous one. In a standby cluster, an operator
+// promotes it once the previous one is lost, which then returns as a second primary.
 func (r *standbyRun) promote() bool {
 	m := r.model
-	region, ok := r.choose(r.setup.candidates(), func(i int) bool { return i != m.primary && m.healthy(i) })
-	if !ok || !r.setup.primaryCheck {
+	region, ok := r.choose(r.setup.candidates(), func(i int) bool { return !m.regions[i].isPrimary && m.healthy(i) })
+	if !ok || !r.setup.primaryCheck || m.isSplit() || m.activated != world.Nowhere {
 		return false
 	}
-	wasSettled := r.settled
-	r.begin("the database in region %d is promoted", region)
+	old := slices.IndexFunc(m.regions, func(r modelRegion) bool { return r.isPrimary })
+	cutOff := !m.twoLocations() && !m.anyRegion(func(i int) bool { return i != old && m.inContact(old, i) })
+	stays := r.world.Gateways && r.settled && (!m.hasNode(old) || cutOff)
+	wasCalm := r.settled && r.served && !m.partitioned() && m.hasNode(old)
+	r.begin("the database in region %d is promoted (the previous one stays primary: %t)", region, stays)
 	r.locked(func(m *standbyModel) {
 		m.update()
-		m.primary = region
+		m.regions[old].isPrimary = stays
+		m.regions[old].mayBeDeposed = m.regions[old].mayBeDeposed || !wasCalm
+		m.regions[region].mayBeDeposed = m.regions[region].mayBeDeposed || stays && !m.mayFollow(region)
+		m.regions[region].isPrimary, m.regions[region].stale, m.regions[region].mayBeActive = true, false, true
+		m.disturbed = true
 	})
-	if wasSettled {
+	if wasCalm {
 		r.pass(standbyPromotion)
 		r.checkpoint()
+	} else if stays {
+		r.settle()
 	}
 	return true
 }
 
-// operator returns a random running node, or nil if the cluster is not in a state for planned changes.
-func (r *standbyRun) operator() *node.Node {
-	machine, ok := r.choose(len(r.nodes), func(i int) bool {
-		region := r.net.machines[i].region
-		return r.serving(i) != nil && r.model.hasMajority(region) && r.model.mayResume(region) && !r.model.diverged
-	})
-	if !ok || !r.settled || r.model.partitioned() || r.setup.primaryCheck {
-		return nil
+// demote makes a second primary a replica.
+func (r *standbyRun) demote() bool {
+	m := r.model
+	region, ok := r.choose(r.setup.candidates(), func(i int) bool { return i != m.active && m.regions[i].isPrimary })
+	if ok = ok && m.isSplit(); ok {
+		r.begin("the database in region %d is demoted", region)
+		r.locked(func(m *standbyModel) { m.regions[region].isPrimary, m.regions[region].mayBeDeposed = false, true })
 	}
-	return r.serving(machine)
+	return ok
 }
 
-// command runs an operator's command while the clients continue.
-func (r *standbyRun) command(run func() error) {
-	result := make(chan error, 1)
-	for r.tasks.Go(func() { result <- run() }); len(result) == 0; {
-		r.pass(time.Second)
-	}
-	if err := <-result; err != nil {
-		r.locked(func(m *standbyModel) { m.violate("served: the command failed: %v", err) })
-	}
-}
-
-func (r *standbyRun) release() bool {
-	n := r.operator()
-	region, ok := r.choose(r.setup.candidates(), func(i int) bool { return r.model.regions[i].deposed })
-	if n == nil || !ok {
+// restartDatabase makes the active location's primary return 503 for a while, as in a switchover within it.
+func (r *standbyRun) restartDatabase() bool {
+	m := r.model
+	if !r.setup.primaryCheck || !r.settled || !r.served || !m.regions[m.active].isPrimary {
 		return false
 	}
-	r.releaseAt(n, region)
-	return true
-}
-
-func (r *standbyRun) releaseAt(n *node.Node, region int) {
-	r.begin("region %d is released", region)
-	r.locked(func(m *standbyModel) { m.regions[region].deposed, m.regions[region].mayBeDeposed = false, false })
-	r.command(func() error { return r.releaseLocation(n, region) })
-}
-
-func (r *standbyRun) switchToStandby() bool {
-	n, m := r.operator(), r.model
-	region, ok := r.choose(r.setup.candidates(), func(i int) bool { return i != m.active && m.canTakeOver(i) })
-	if n == nil || !ok {
-		return false
-	}
-	if m.regions[region].mayBeDeposed {
-		r.releaseAt(n, region)
-		if n.Decide.Active.IsActive("www", routing.LocationName(r.net.sites[region].location())) {
-			return true // it has replaced a failed location, so there is nothing to switch
-		}
-	}
-	pause := oneOf(r.random, false, true) && r.world.Gateways
-	r.begin("switchover to region %d (pause %t)", region, pause)
-	r.locked(func(m *standbyModel) { m.target = region })
-	if pause {
-		r.command(func() error { return r.switchover(n, region, true) })
-		r.expectIdle(2 * time.Second)
-	}
-	r.locked(func(m *standbyModel) { m.regions[region].mayBeActive = true })
-	r.command(func() error { return r.switchover(n, region, false) })
-	r.pass(5 * time.Second)
-	r.checkpoint()
-	return true
-}
-
-// expectIdle lets time pass, and checks that no application has a request meanwhile.
-func (r *standbyRun) expectIdle(d time.Duration) {
-	from := time.Now()
-	r.pass(d)
+	region := m.active
+	r.begin("the database in region %d restarts", region)
 	r.locked(func(m *standbyModel) {
-		if m.anyCandidate(func(i int) bool { return m.regions[i].busyUntil.After(from) }) {
-			m.violate("no overlap: an application has requests during the pause")
-		}
+		m.update()
+		m.regions[region].isPrimary, m.disturbed = false, true
 	})
+	r.pass(time.Duration(2+r.random.IntN(20)) * time.Second)
+	r.locked(func(m *standbyModel) { m.regions[region].isPrimary = true })
+	return true
 }

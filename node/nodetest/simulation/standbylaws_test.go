@@ -26,33 +26,27 @@ const (
 )
 
 type modelNode struct {
-	region   int
-	running  bool
-	informed bool // it was in contact with the active location at the last checkpoint
-	steady   bool // it has also been running since then
-	rebuilt  bool // it has lost its data, and no majority has been seen since
-	mayVote  bool // it may hold a share of its location's vote
-
-	// These fields apply to two locations.
-	alone   bool // it has had no contact with the other location since before the last checkpoint
-	mayWait bool // it stopped while the other location could depose its own
-
-	rebuiltAt time.Time
+	region  int
+	running bool
+	hung    bool // its disk
+	steady  bool // it has been running, and in contact with a majority, since the last checkpoint that served
+	mayVote bool // it, or the node that it replaces, may be a voter
+	rebuilt bool // it has lost its data, and no majority has admitted it since
 }
 
 type modelRegion struct {
 	appUp, dark bool
 	links       map[int]linkFault // by the other region
+	withdrawn   bool              // it is disabled or drilled
+	isPrimary   bool              // its database says so
 
-	mayBeActive, mayBeDeposed, deposed bool
-
-	// These fields apply to two locations.
-	paired   bool // it was active with all nodes at the last checkpoint, and is still in contact with the standby
-	mustWait bool // all its nodes then stopped, and there has been no contact since
+	// stale is true if another region has had requests since its last one, and no operator or database has
+	// said that it is up to date.
+	stale                     bool
+	mayBeActive, mayBeDeposed bool
 
 	failedAt  time.Time // when it last could look failed to other locations
-	activeAt  time.Time // when it may last have been active
-	primaryAt time.Time // when its database was last the primary
+	primaryAt time.Time // when its database last said that it is the primary
 	busyUntil time.Time // when its application finishes its requests
 }
 
@@ -61,23 +55,26 @@ type standbyModel struct {
 	nodes   []modelNode
 	regions []modelRegion
 
-	active  int // the location that was last seen serving
-	target  int // of a switchover in progress, or world.Nowhere
-	primary int // the region of the primary database, or world.Nowhere
+	active    int   // the location that was last seen serving
+	target    int   // of a switchover in progress, or world.Nowhere
+	activated int   // by an operator, or world.Nowhere
+	preferred []int // by plans that may not have moved the service yet
+	unfenced  bool  // a stopped gateway may not have learned that an activation has ended
 
 	// These fields describe the time since the last checkpoint at which clients were served.
 	disturbed    bool // the active location may have had a reason to stop
+	faulty       bool // a node has stopped, or a link has failed
 	majorityLost bool // possibly, no location reached a majority
-	diverged     bool // two locations without a witness may have decided separately
+	mayAsk       bool // the cluster may need an operator to name the active location
 
-	partitionedAt, splitAt time.Time // when any link was last broken, and when clients also reached both sides
-	violations             []string
+	violations []string
 }
 
 func newStandbyModel(w standbyWorld) *standbyModel {
-	m := &standbyModel{setup: w, target: world.Nowhere, disturbed: true}
+	m := &standbyModel{setup: w, target: world.Nowhere, activated: world.Nowhere, disturbed: true}
 	for region := range w.Regions {
-		m.regions = append(m.regions, modelRegion{links: map[int]linkFault{}, mayBeActive: region == 0})
+		first := region == 0
+		m.regions = append(m.regions, modelRegion{links: map[int]linkFault{}, mayBeActive: first, isPrimary: first})
 		m.nodes = append(m.nodes, modelNode{region: region})
 	}
 	for _, region := range w.ExtraNodes {
@@ -108,16 +105,20 @@ func (m *standbyModel) anyCandidate(meets func(int) bool) bool {
 	return indexesWhere(m.setup.candidates(), meets) != nil
 }
 
-func (m *standbyModel) count(region int, meets func(modelNode) bool) int {
-	return len(indexesWhere(len(m.nodes), func(i int) bool { return m.nodes[i].region == region && meets(m.nodes[i]) }))
+func (m *standbyModel) anyNode(region int, meets func(modelNode) bool) bool {
+	return slices.ContainsFunc(m.nodes, func(n modelNode) bool { return n.region == region && meets(n) })
 }
 
 func (m *standbyModel) hasNode(region int) bool {
-	return m.count(region, func(n modelNode) bool { return n.running }) > 0
+	return m.anyNode(region, func(n modelNode) bool { return n.running })
 }
 
-func (m *standbyModel) steadyNodes(region int) int {
-	return m.count(region, func(n modelNode) bool { return n.steady })
+func (m *standbyModel) hasSteadyNode(region int) bool {
+	return m.anyNode(region, func(n modelNode) bool { return n.steady })
+}
+
+func (m *standbyModel) hasAllNodes(region int) bool {
+	return !m.anyNode(region, func(n modelNode) bool { return !n.running })
 }
 
 func (m *standbyModel) linked(a, b int) bool {
@@ -141,43 +142,22 @@ func (m *standbyModel) healthy(region int) bool {
 	return m.regions[region].appUp && !m.regions[region].dark && (!m.setup.Gateways || m.hasNode(region))
 }
 
-// margin returns the fewest votes that a location can be in contact with, minus half of all votes. The unit is a
-// sixth of a vote, which up to three nodes can share.
-func (m *standbyModel) margin(region int) int {
-	const vote = 6
-	total, forgotten := 0, 0
-	for other := range m.regions {
-		if !m.inContact(region, other) {
-			continue
-		}
-		votes, share := vote, vote/m.count(other, func(n modelNode) bool { return n.mayVote })
-		if m.count(other, func(n modelNode) bool { return n.mayVote && !n.running }) > 0 {
-			votes = share * m.steadyNodes(other)
-		}
-		total += votes
-		forgotten += share * m.count(other, func(n modelNode) bool { return n.rebuilt })
-	}
-	if margin := total - vote*len(m.regions)/2; margin != 0 {
-		return margin
-	}
-	// Before it lost its data, a node may have elected a location in the other half, which would then still serve.
-	return -forgotten
-}
-
 func (m *standbyModel) twoLocations() bool { return len(m.regions) == 2 }
 
-// canContinue reports whether a location must serve if it is the active one.
+// hasMajority reports whether a region is in contact with all possible voters of most locations. Unless they
+// only confirm leases, their disks must work.
+func (m *standbyModel) hasMajority(region int, saves bool) bool {
+	cannotVote := func(n modelNode) bool { return n.mayVote && (!n.running || n.rebuilt || n.hung && saves) }
+	votes := indexesWhere(len(m.regions), func(r int) bool { return m.inContact(region, r) && !m.anyNode(r, cannotVote) })
+	return 2*len(votes) > len(m.regions)
+}
+
+// canContinue reports whether a location must serve if it is the active one. A new leader needs disks.
 func (m *standbyModel) canContinue(region int) bool {
-	return m.healthy(region) && (!m.setup.Gateways || m.twoLocations() || m.margin(region) >= 0)
-}
-
-func (m *standbyModel) hasMajority(region int) bool {
-	return m.twoLocations() && m.hasNode(region) || m.margin(region) > 0
-}
-
-func (m *standbyModel) mayHaveMajority(region int) bool {
-	contacts := indexesWhere(len(m.regions), func(other int) bool { return m.inContact(region, other) })
-	return m.twoLocations() || 2*len(contacts) > len(m.regions)
+	needsLease := m.setup.Gateways && !m.twoLocations() && m.activated != region
+	r := m.regions[region]
+	isPrimary := !m.setup.primaryCheck || r.isPrimary || m.activated == region
+	return m.healthy(region) && isPrimary && (!needsLease || m.hasMajority(region, m.faulty))
 }
 
 // mayLookFailed reports whether other locations can have a reason to replace a location.
@@ -189,7 +169,7 @@ func (m *standbyModel) mayLookFailed(region int) bool {
 	case !m.setup.Gateways:
 		return m.anyRegion(func(other int) bool { return links[other] == linkCut })
 	default:
-		return len(links) > 0 && (m.twoLocations() || m.margin(region) < 0)
+		return !m.twoLocations() && !m.hasMajority(region, m.faulty)
 	}
 }
 
@@ -198,132 +178,128 @@ func (m *standbyModel) undecided() bool {
 	return m.anyCandidate(func(r int) bool { return r != m.active && m.regions[r].mayBeActive })
 }
 
-// remembered reports whether a reachable node must know which location is active.
-func (m *standbyModel) remembered() bool {
-	return slices.ContainsFunc(m.nodes, func(n modelNode) bool {
-		return n.running && !m.regions[n.region].dark && (n.steady || n.informed && !m.undecided())
-	})
+// mayMove records that any standby may replace the locations that may be active.
+func (m *standbyModel) mayMove() {
+	for region := range m.setup.candidates() {
+		r := &m.regions[region]
+		r.mayBeDeposed, r.mayBeActive = r.mayBeDeposed || r.mayBeActive, r.mayBeActive || !r.stale
+	}
 }
 
 // update records the possible consequences of the current faults.
 func (m *standbyModel) update() {
 	now := time.Now()
-	if m.partitioned() {
-		m.partitionedAt = now
-	}
-	if m.primary != world.Nowhere {
-		m.regions[m.primary].primaryAt = now
-	}
+	m.faulty = m.faulty || m.partitioned()
 	for region := range m.setup.candidates() {
 		r := &m.regions[region]
-		if m.mayLookFailed(region) {
+		if r.isPrimary {
+			r.primaryAt = now
+		}
+		if m.mayLookFailed(region) || r.withdrawn {
 			r.failedAt = now
 		}
-		if r.mayBeActive {
-			r.activeAt = now
-		} else if r.failedAt.Equal(now) && now.Sub(r.activeAt) < standbyDetection {
-			r.mayBeDeposed = true // nodes cannot tell whether it failed before or after a switchover
-		}
-		if r.mayBeActive && now.Sub(r.failedAt) < standbyDetection && m.anyRegion(m.mayHaveMajority) {
-			r.mayBeDeposed = true
-			for other := range m.setup.candidates() {
-				m.regions[other].mayBeActive = m.regions[other].mayBeActive || !m.regions[other].deposed
-			}
+		if r.mayBeActive && now.Sub(r.failedAt) < standbyDetection && m.activated == world.Nowhere && !m.setup.primaryCheck {
+			m.moveFrom(region)
 		}
 	}
-	m.majorityLost = m.majorityLost || !m.anyRegion(m.hasMajority)
-	if m.setup.primaryCheck {
-		m.disturbed = m.disturbed || m.primary != m.active || !m.healthy(m.active)
-		return
+	for _, top := range m.preferred {
+		if top != m.active && !m.regions[top].stale {
+			m.mayMove()
+			m.disturbed = true
+		}
 	}
-	m.disturbed = m.disturbed || !m.canContinue(m.active) || m.mayLookFailed(m.active)
-	if m.twoLocations() {
-		m.updateDivergence()
-		m.updateRestarts()
+	m.majorityLost = m.majorityLost || !m.anyRegion(func(r int) bool { return m.hasMajority(r, m.faulty) })
+	m.disturbed = m.disturbed || !m.canContinue(m.active) || m.mayLookFailed(m.active) || m.regions[m.active].withdrawn
+	if m.setup.primaryCheck && m.twoLocations() && !m.inContact(0, 1) && m.regions[1-m.active].isPrimary {
+		m.disturbed = true
 	}
 }
 
-// updateRestarts records which of two locations has to hear from the other before it serves again.
-func (m *standbyModel) updateRestarts() {
-	contact := m.inContact(0, 1)
-	for i := range m.regions {
-		r := &m.regions[i]
-		r.mustWait, r.paired = !contact && (r.mustWait || r.paired && !m.hasNode(i)), r.paired && contact
-	}
-	for i := range m.nodes {
-		n := &m.nodes[i]
-		n.alone = n.alone && !contact
-		n.mayWait = n.mayWait || m.setup.Gateways && !n.running && !n.alone && m.regions[n.region].mayBeActive
+// moveFrom records that a standby may replace a location.
+func (m *standbyModel) moveFrom(region int) {
+	m.regions[region].mayBeDeposed = true
+	for other := range m.setup.candidates() {
+		m.regions[other].mayBeActive = m.regions[other].mayBeActive || !m.regions[other].stale
 	}
 }
 
-// updateDivergence suspends the laws that two locations without a witness cannot keep.
-func (m *standbyModel) updateDivergence() {
-	split := len(m.regions[0].links) > 0
-	if split {
-		m.splitAt = time.Now()
-	}
-	for i, n := range m.nodes {
-		m.nodes[i].steady = n.steady && !m.regions[n.region].dark
-		outdated := !m.remembered() || split && (!n.informed || m.undecided())
-		m.diverged = m.diverged || m.reachable(i) && outdated
-	}
-	for i := range m.regions {
-		if r := &m.regions[i]; m.diverged {
-			r.mayBeActive, r.mayBeDeposed, r.deposed = true, true, false
-		}
-	}
-}
-
-// mayResume reports whether a location can rule out that another has become active while it was stopped.
+// mayResume reports whether a location can rule out that another has been activated.
 func (m *standbyModel) mayResume(region int) bool {
-	if m.twoLocations() {
-		return m.inContact(0, 1) || m.count(region, func(n modelNode) bool { return n.running && !n.mayWait }) > 0
+	remembers := func(r int) bool {
+		return m.inContact(region, r) && !m.anyNode(r, func(n modelNode) bool { return n.mayVote && (!n.running || n.rebuilt) })
 	}
-	return !m.majorityLost || !m.anyCandidate(func(r int) bool { return !m.inContact(region, r) })
+	vouches := func(r int) bool { return m.inContact(region, r) && m.hasSteadyNode(r) }
+	return !m.majorityLost && m.anyRegion(vouches) || !m.anyCandidate(func(r int) bool { return !remembers(r) })
 }
 
 func (m *standbyModel) canTakeOver(region int) bool {
-	return m.healthy(region) && !m.mayLookFailed(region) && m.hasMajority(region) && m.mayResume(region)
+	return m.healthy(region) && !m.mayLookFailed(region) && m.hasMajority(region, true) && m.mayResume(region)
+}
+
+// canBeReplaced reports whether a location has certainly failed, and its gateways can be stopped.
+func (m *standbyModel) canBeReplaced(region int) bool {
+	isolated := !m.anyRegion(func(other int) bool { return other != region && m.inContact(region, other) })
+	failed := !m.healthy(region) || m.setup.Gateways && isolated
+	return failed && (!m.twoLocations() && !m.unfenced || m.hasAllNodes(region) && !m.partitioned())
 }
 
 // mustServe reports whether some location has to serve once the current faults have been detected.
 func (m *standbyModel) mustServe() bool {
-	if m.setup.primaryCheck {
-		return m.primary != world.Nowhere && m.healthy(m.primary) && m.hasNode(m.primary)
-	}
-	if !m.undecided() && m.canContinue(m.active) && m.steadyNodes(m.active) > 0 {
+	switch continues := m.canContinue(m.active) && m.hasSteadyNode(m.active); {
+	case m.mayAsk, m.anyCandidate(func(r int) bool { return m.regions[r].withdrawn && !m.canTakeOverFrom(r) }):
+		return false
+	case m.activated != world.Nowhere:
+		return continues && m.activated == m.active
+	case continues && !m.undecided():
 		return true
+	case m.setup.primaryCheck:
+		primaries := indexesWhere(m.setup.candidates(), func(r int) bool { return m.regions[r].isPrimary })
+		return len(primaries) == 1 && !m.regions[primaries[0]].mayBeDeposed && m.mayFollow(primaries[0])
 	}
-	mayBeStuck := func(region int) bool {
-		if !m.regions[region].mayBeActive || m.canTakeOver(region) {
-			return false
-		}
-		isolated := !m.anyRegion(func(other int) bool { return other != region && m.inContact(region, other) })
-		failed := !m.healthy(region) || m.setup.Gateways && isolated
-		return !failed || !m.anyCandidate(func(r int) bool { return m.canTakeOver(r) && !m.regions[r].mayBeDeposed })
-	}
-	return !m.anyCandidate(mayBeStuck)
+	return !m.anyCandidate(func(region int) bool {
+		return m.regions[region].mayBeActive && !m.canTakeOver(region) && !(m.canBeReplaced(region) && m.canTakeOverFrom(region))
+	})
+}
+
+func (m *standbyModel) canTakeOverFrom(region int) bool {
+	return m.anyCandidate(func(r int) bool {
+		return r != region && m.canTakeOver(r) && !m.regions[r].mayBeDeposed && !m.regions[r].withdrawn
+	})
+}
+
+// isSplit reports whether several databases say that they are the primary.
+func (m *standbyModel) isSplit() bool {
+	return len(indexesWhere(len(m.regions), func(r int) bool { return m.regions[r].isPrimary })) > 1
+}
+
+// mayFollow reports whether requests must follow the database to a region.
+func (m *standbyModel) mayFollow(region int) bool {
+	alone := m.twoLocations() && m.hasSteadyNode(region)
+	return m.healthy(region) && m.hasNode(region) && (alone || m.canTakeOver(region))
 }
 
 // checkUse judges a request or a DNS answer that uses a location.
 func (m *standbyModel) checkUse(region int, what string) {
 	switch r := m.regions[region]; {
-	case m.setup.primaryCheck:
-		if region != m.primary && time.Since(r.primaryAt) > standbyPromotion {
-			m.violate("deposed: region %d is not the primary, but got %s", region, what)
-		}
-	case r.deposed:
-		m.violate("deposed: region %d got %s", region, what)
+	case r.stale:
+		m.violate("no stale writes: region %d got %s", region, what)
 	case !r.mayBeActive:
 		m.violate("no harm: region %d got %s, although region %d has not failed", region, what, m.active)
+	case m.setup.primaryCheck && m.setup.Gateways && m.activated == world.Nowhere && time.Since(r.primaryAt) > standbyPromotion:
+		m.violate("no stale writes: region %d is not the primary, but got %s", region, what)
 	}
 }
 
-// moveTo records that a location serves. Only a failure or an operator can have caused a change.
+// answersAreCurrent reports whether name servers must know the active location. One that is cut off keeps its answer.
+func (m *standbyModel) answersAreCurrent() bool {
+	return !m.partitioned() && m.anyRegion(func(r int) bool { return m.hasMajority(r, true) || r == m.activated && m.hasNode(r) })
+}
+
+// moveTo records that a location serves. After a switchover, the operator has made the previous one a replica.
 func (m *standbyModel) moveTo(region int) {
-	if region != m.active && region != m.target && !m.diverged && !m.setup.primaryCheck {
-		m.regions[m.active].deposed = true
+	if previous := &m.regions[m.active]; region != m.active && region != m.target {
+		previous.stale = !m.setup.primaryCheck || previous.isPrimary
+		previous.mayBeDeposed = previous.mayBeDeposed || previous.stale
 	}
 	m.active = region
 }
@@ -332,56 +308,38 @@ func (m *standbyModel) moveTo(region int) {
 func (m *standbyModel) received(region int, work time.Duration) {
 	now := time.Now()
 	m.checkUse(region, "a request")
-	if m.regions[region].mustWait && m.hasNode(region) {
-		m.violate("deposed: region %d got a request after a restart, before it reached the other", region)
-	}
-	promised := !m.setup.primaryCheck && now.Sub(m.splitAt) > standbyDetection
 	for other, r := range m.regions {
-		if promised && other != region && now.Before(r.busyUntil) {
+		// A database that has become a replica refuses the writes of the requests that are still open.
+		if other != region && now.Before(r.busyUntil) && (!m.setup.primaryCheck || r.isPrimary) {
 			m.violate("no overlap: regions %d and %d both have requests", other, region)
 		}
 	}
 	if r := &m.regions[region]; now.Add(work).After(r.busyUntil) {
 		r.busyUntil = now.Add(work)
 	}
-	m.moveTo(region)
-}
-
-// answered judges the regions in a DNS answer in a world without gateways.
-func (m *standbyModel) answered(node int, regions []int) {
-	canAsk := m.remembered() && time.Since(m.partitionedAt) > standbyDetection
-	switch {
-	case regions == nil && time.Since(m.nodes[node].rebuiltAt) < standbyDetection: // it may have no plan yet
-	case len(regions) != 1:
-		m.violate("served: node %d answers with the regions %v, want one", node, regions)
-	case m.setup.primaryCheck && m.disturbed: // the last primary stays in DNS until the next is known
-	case m.nodes[node].informed || canAsk:
-		m.checkUse(regions[0], fmt.Sprint("an answer of node ", node))
+	if !m.setup.primaryCheck || m.regions[region].isPrimary || m.activated == region {
+		m.moveTo(region)
 	}
 }
 
 // confirm records a checkpoint at which the active location has served its clients.
 func (m *standbyModel) confirm() {
-	if m.diverged && !m.inContact(0, 1) {
+	majority := m.hasMajority(m.active, true)
+	if !m.setup.Gateways && !majority { // a name server that is cut off keeps its answer
 		return
 	}
-	majority := m.hasMajority(m.active)
 	for i := range m.nodes {
 		n := &m.nodes[i]
-		n.informed = n.running && m.linked(n.region, m.active)
-		n.steady = n.informed && (n.steady || majority)
-		n.rebuilt = n.rebuilt && !n.steady
-		if n.informed {
-			n.alone, n.mayWait = !m.inContact(0, 1), false
-		}
-		if majority && !m.partitioned() && m.hasNode(n.region) {
-			n.mayVote = n.running
+		n.steady = n.running && m.linked(n.region, m.active) && (n.steady || majority && m.mayResume(m.active))
+		anyHung := slices.ContainsFunc(m.nodes, func(n modelNode) bool { return n.hung })
+		if majority && !m.partitioned() && m.hasNode(n.region) && !anyHung {
+			n.mayVote, n.rebuilt = n.running, false
 		}
 	}
 	for i := range m.regions {
-		complete := m.count(i, func(n modelNode) bool { return !n.running }) == 0
-		m.regions[i].mayBeActive, m.regions[i].paired = i == m.active, i == m.active && complete && m.inContact(0, 1)
+		m.regions[i].mayBeActive = i == m.active || m.setup.primaryCheck && m.regions[i].isPrimary
 	}
 	m.regions[m.active].mayBeDeposed = false
-	m.target, m.disturbed, m.majorityLost, m.diverged = world.Nowhere, false, false, false
+	m.unfenced = m.unfenced && !(majority && m.hasAllNodes(m.active) && m.activated == world.Nowhere)
+	m.target, m.disturbed, m.faulty, m.majorityLost, m.mayAsk = world.Nowhere, false, false, false, false
 }

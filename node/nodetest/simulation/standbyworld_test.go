@@ -12,11 +12,13 @@ import (
 	"testing"
 	"time"
 
+	"meridian/internal/storage/store"
 	"meridian/internal/testing/clocktest"
 	"meridian/internal/testing/dnstest"
 	"meridian/internal/testing/longtest"
 	"meridian/internal/testing/seedtest"
 	"meridian/internal/testing/world"
+	"meridian/node/base"
 )
 
 const (
@@ -65,7 +67,7 @@ type standbyWorld struct {
 func oneOf[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
 
 func newStandbyWorld(seed uint64, r *rand.Rand) standbyWorld {
-	w := standbyWorld{World: world.New(seed).With(), primaryCheck: r.IntN(6) == 0}
+	w := standbyWorld{World: world.New(seed).With(), primaryCheck: r.IntN(4) == 0}
 	w.Method, w.SingleActive, w.NoCertificates = world.Priority, true, false
 	w.Gateways = r.IntN(6) > 0 && w.Network != world.DualStackTargets
 	w.Regions, w.SharedBackends = oneOf(r, 2, 2, 3), oneOf(r, false, true)
@@ -98,6 +100,9 @@ type standbyRun struct {
 	random     *rand.Rand
 	firstSites []worldSite // by machine
 	poweredOff sync.Map    // has a netip.Addr key for each address that drops all packets
+	backup     []byte      // taken at the first checkpoint
+	top        int         // the region that the service document prefers
+	served     bool        // at the last checkpoint
 	settled    bool        // there has been no event since the last checkpoint
 
 	// mu guards the model. Only the test's goroutine changes the faults in it, and may read those without the lock.
@@ -118,6 +123,7 @@ func testStandbyWorld(t *testing.T, seed uint64, dir string) {
 	r.repairAll()
 	time.Sleep(worldSettling)
 	r.checkpoint()
+	r.backup = must[[]byte](t)(takeBackup(t.Context(), r.serving(0)))
 	for range standbyEvents {
 		if r.nextEvent(); !r.settled && random.IntN(3) == 0 {
 			r.pass(time.Duration(random.IntN(16_000)) * time.Millisecond)
@@ -127,7 +133,7 @@ func testStandbyWorld(t *testing.T, seed uint64, dir string) {
 	}
 	r.repairAll()
 	r.settle()
-	r.switchToStandby()
+	r.recover()
 	if *simLogs {
 		t.Log(r.log.String())
 	}
@@ -153,13 +159,19 @@ func (r *standbyRun) configure() {
 		}
 		return text
 	}
-	if r.setup.primaryCheck {
-		endpoints := "endpoints:"
-		for _, s := range r.net.sites[:r.setup.candidates()] {
-			endpoints += fmt.Sprintf("\n      - {name: %s, location: %[1]s, primaryCheck: 'http://%s/primary'}",
-				s.location(), netip.AddrPortFrom(s.backend, standbyDatabasePort))
+	clockErrors := make([]time.Duration, len(r.nodes))
+	for i := range clockErrors {
+		clockErrors[i] = oneOf(r.random, 0, 0, -5*time.Hour, 3*time.Hour)
+	}
+	r.editSystem = func(machine int, s *base.System) {
+		s.ClockError = clockErrors[machine]
+		s.DiskFault = func() (err error) {
+			r.locked(func(m *standbyModel) { err = map[bool]error{true: store.ErrStalled}[m.nodes[machine].hung] })
+			return err
 		}
-		r.setProfileKey(endpoints)
+	}
+	if r.setup.primaryCheck || r.world.Gateways {
+		r.setProfileKey(r.endpoints())
 	}
 }
 
@@ -184,7 +196,7 @@ func (r *standbyRun) startApp(region int) {
 		case "/status":
 		case "/primary":
 			r.locked(func(m *standbyModel) {
-				if m.primary != region {
+				if !m.regions[region].isPrimary {
 					w.WriteHeader(http.StatusServiceUnavailable)
 				}
 			})
@@ -213,16 +225,13 @@ func (r *standbyRun) frontends() []int {
 	})
 }
 
-// pass lets time pass while clients use every gateway, whatever DNS says, or else every name server.
+// pass lets time pass while clients use every gateway, whatever DNS says.
 func (r *standbyRun) pass(d time.Duration) {
 	for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(min(time.Second, time.Until(end))) {
 		r.locked((*standbyModel).update)
 		for _, machine := range r.frontends() {
 			if site := r.net.machines[machine]; r.world.Gateways {
 				r.tasks.Go(func() { r.request(machine, site) })
-			} else if r.serving(machine) != nil {
-				regions := r.resolve(machine)
-				r.locked(func(m *standbyModel) { m.answered(machine, regions) })
 			}
 		}
 		r.stopIfViolated()
@@ -232,7 +241,7 @@ func (r *standbyRun) pass(d time.Duration) {
 // request sends a request. It must succeed at an undisturbed active location, and during a planned switchover.
 func (r *standbyRun) request(machine int, site worldSite) {
 	var required, planned bool
-	undisturbed := func(m *standbyModel) bool { return !m.disturbed && !m.diverged && m.nodes[machine].steady }
+	undisturbed := func(m *standbyModel) bool { return !m.disturbed && m.nodes[machine].steady }
 	r.locked(func(m *standbyModel) {
 		planned = m.target != world.Nowhere
 		required = undisturbed(m) && site.region == m.active
@@ -297,9 +306,9 @@ func (r *standbyRun) checkpoint() {
 		}
 		serving, required := indexesWhere(r.setup.candidates(), serves), m.mustServe()
 		r.logf("  checkpoint: served by %v, required %t", serving, required)
-		r.settled = true
+		r.settled, r.served = true, serving != nil
 		switch {
-		case !required:
+		case !required && (serving == nil || !r.world.Gateways && !m.answersAreCurrent()):
 		case serving == nil:
 			m.violate("served: the nodes answer with the regions %v, and requests fail with %v", answers, errs)
 		case m.target != world.Nowhere && !serves(m.target):

@@ -44,6 +44,7 @@ type worldCluster struct {
 	log   syncedBuffer
 
 	editNodeFile  func(region int, text string) string // may be nil
+	editSystem    func(machine int, s *base.System)    // may be nil
 	atlasLoadTime time.Duration                        // for nodes that start from now on
 
 	appConnections             atomic.Int64 // accepted by all applications
@@ -118,6 +119,9 @@ func (c *worldCluster) start(machine int) {
 				WatchFiles: c.watchFiles, Root: c.dir, Random: seedtest.Sources(c.world.Seed, fmt.Sprint(machine)),
 			},
 		},
+	}
+	if c.editSystem != nil {
+		c.editSystem(machine, o.Test.System)
 	}
 	if *simLogs {
 		o.Logger = slog.New(slog.NewTextHandler(&c.log, nil)).With("node", site.name)

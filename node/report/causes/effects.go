@@ -81,7 +81,7 @@ func (g *grouping) addEffects(byID map[string]*cause) {
 func (g *grouping) effectOn(service routing.ProfileID, affected []routing.EndpointID) string {
 	name := g.Service.Plan.Profiles[service].Name
 	_, failing := g.Applications.Failing[name]
-	if failing || g.Active[name].NoMajority || g.Snapshot.ProfileTier(service) <= routing.TierDegraded {
+	if failing || g.Active[name].Unavailable() || g.Snapshot.ProfileTier(service) <= routing.TierDegraded {
 		return api.EffectNoAlternative
 	}
 	id, answered := g.AnsweredAmong(service, affected, false)

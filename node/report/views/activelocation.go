@@ -8,6 +8,7 @@ import (
 	"meridian/admin/api"
 	"meridian/internal/catalogue"
 	"meridian/node/base/problems"
+	"meridian/node/state/election"
 	"meridian/routing"
 )
 
@@ -19,15 +20,12 @@ func (l liveView) activeLocation(id routing.ProfileID) *api.ActiveLocation {
 	}
 	a := l.Active[p.Name]
 	switch {
-	case a.Unsaved != "":
+	case a.Obstacle == election.Undecided:
+		return &api.ActiveLocation{NoMajority: true, Text: "no location is active, because it is not known which has the latest data"}
+	case a.Unavailable():
+		missing := cmp.Or(strings.Join(a.Awaited.List(), ", "), "too many locations")
 		return &api.ActiveLocation{
-			NoMajority: true,
-			Text:       fmt.Sprintf("no location is active here, because too few nodes can save the move to %s", a.Location),
-		}
-	case a.NoMajority:
-		return &api.ActiveLocation{
-			NoMajority: true,
-			Text:       "no location is active here, because this node is out of contact with " + cmp.Or(a.Awaited, "most locations"),
+			NoMajority: true, Text: "no location is active here, because this node is out of contact with " + missing,
 		}
 	case a.Location == "":
 		return &api.ActiveLocation{Text: "no active location has been chosen yet"}
@@ -85,6 +83,9 @@ func (l liveView) activations() (out []api.Problem) {
 		undo := fmt.Sprintf("To remove the override, run: meridian profile activate %s auto", t.Object.Name())
 		if err := l.CheckActivation(id, routing.LocationName(e.Text)); err != nil {
 			add(catalogue.ActivationIgnored, string(t.Object), "%s, but that is ignored for now, because %v. %s", set, err, undo)
+		} else if l.ForcedLocation(id) == "" {
+			add(catalogue.ActivationIgnored, string(t.Object), "%s, but that is ignored, because another location "+
+				"may have been active since. %s", set, undo)
 		} else {
 			add(catalogue.LocationActivated, string(t.Object),
 				"%s, so automatic failover and the majority rule are off for that profile. %s", set, undo)

@@ -7,6 +7,7 @@ import (
 
 	"meridian/cluster/intent"
 	"meridian/node/nodetest"
+	"meridian/node/state/election"
 	"meridian/node/state/snapshot"
 )
 
@@ -60,7 +61,7 @@ func TestProfileShowsActiveLocation(t *testing.T) {
 	if p.Active.Location != "westeurope" || !us.Standby || us.Candidate || us.Tier != eu.Tier || eu.Standby || !eu.Candidate {
 		t.Errorf("got %+v, want westeurope active and a healthy standby", p)
 	}
-	p = show(snapshot.ActiveLocation{Location: "westeurope", NoMajority: true}).profile(db)
+	p = show(snapshot.ActiveLocation{Location: "westeurope", Obstacle: election.NoMajority}).profile(db)
 	if !p.Active.NoMajority || p.Active.Location != "" || p.Serving != "off" || p.Endpoints[1].Candidate {
 		t.Errorf("got %+v, want nothing served without a majority", p)
 	}

@@ -203,11 +203,6 @@ func (vw *Views) Release(ctx context.Context, target string) (api.Released, erro
 		return api.Released{}, api.Errorf(api.NotFound, "no probe target has the ID %q; run \"meridian health\" to list the targets", target)
 	}
 	out := api.Released{Target: target, Node: vw.o.Self.Name, Outcome: "unchanged", Text: target + " is not down, so there is nothing to release"}
-	var failsBack string
-	if profiles := vw.o.ReleaseDeposed(id); len(profiles) > 0 {
-		failsBack = "; " + strings.Join(profiles, ", ") + " will fail back to its location"
-		out.Outcome, out.Text = "up", target+" is released"+failsBack
-	}
 	if l := vw.o.Snapshots.Load(); before.Health != routing.Down && (l == nil || l.Health(id) != routing.Down) {
 		return out, nil
 	}
@@ -221,7 +216,6 @@ func (vw *Views) Release(ctx context.Context, target string) (api.Released, erro
 	} else {
 		out.Outcome, out.Text = "waiting", target+" will be up as soon as its probes succeed"
 	}
-	out.Text += failsBack
 	if len(missed) > 0 {
 		out.Text += "; the release failed on " + strings.Join(slices.Sorted(maps.Keys(missed)), ", ")
 	}

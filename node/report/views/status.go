@@ -342,7 +342,7 @@ func (l liveView) problems() []api.Problem {
 		effect := ""
 		service, known := l.Structure.ProfileID(routing.ProfileName(l.Service.Name))
 		active := l.Active[routing.ProfileName(l.Service.Name)]
-		if known && l.Snapshot.ProfileTier(service) == routing.TierAvailable && !active.NoMajority && active.Location != name {
+		if known && l.Snapshot.ProfileTier(service) == routing.TierAvailable && !active.Unavailable() && active.Location != name {
 			effect = ", so its clients are sent to other locations"
 		}
 		add(catalogue.LocationLost, "location/"+string(name), "all addresses of %s are down%s", name, effect)

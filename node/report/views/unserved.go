@@ -39,7 +39,7 @@ func (l liveView) unserved() []api.Problem {
 		if l.Service.Unused(id) || l.failureIsRedundant(&l.Snapshot.Plan().Profiles[i]) {
 			continue
 		}
-		if l.Active[name].NoMajority { // its clients get SERVFAIL, which the election reports
+		if l.Active[name].Unavailable() { // its clients get SERVFAIL, which the election reports
 			continue
 		}
 		r := remedySearch{liveView: l, gateways: gateways}

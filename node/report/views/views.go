@@ -59,8 +59,6 @@ type Options struct {
 	DNS     *dnsserver.Server    // nil without the dns role
 	Gateway *gateway.Gateway     // nil without the gateway role
 	Prober  *healthprobe.Monitor // nil without the probe role
-	// ReleaseDeposed returns the profiles for which the release of a target has ended the deposed mark.
-	ReleaseDeposed func(healthprobe.TargetID) []string
 
 	TimeFor func(now, notBefore, notAfter time.Time) time.Time // see clocks.Clocks
 

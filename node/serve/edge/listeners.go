@@ -162,7 +162,7 @@ func (ed *Edge) dialBackend(ctx context.Context, target string, client backend.C
 		leave(false)
 		return nil, err
 	}
-	c.OnClose, c.Fence = func() { leave(false) }, activity.Fence()
+	c.OnClose = func() { leave(false) }
 	if opened.Store(c); ctx.Err() != nil {
 		c.Expel()
 	}

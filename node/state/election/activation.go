@@ -1,99 +1,127 @@
 package election
 
 import (
+	"encoding/json"
 	"slices"
+	"time"
 
 	"meridian/routing"
 )
 
-// An operator may activate a location while others are out of contact and hold Records that it does not know.
-// The term of an activation is its time (see moveTo), so it outranks those even after it has ended. An
-// activation that has ended loses only if the other side went on without it. The losing location is
-// deposed, because its data may differ.
+// firstGeneration is that of an activation whose override has no details.
+const firstGeneration = 1
 
-// renewActivation writes a Record if an operator activates the location that is already active.
-func (e *Election) renewActivation(p *profile) {
-	responsible := e.self.Location == p.Location || !p.view.candidate(p.Location).Gateways
-	isNew := p.view.Forced == p.Location && p.Term < p.view.ForcedTerm && !p.Pinned
-	if responsible && isNew && e.settled {
-		e.moveTo(p, p.Location, CauseForced)
+// Activation is an operator's override of the active location. Its JSON form is the detail of that override.
+type Activation struct {
+	Location   routing.LocationName `json:"-"`
+	Generation uint64               `json:"generation"` // of its Claim
+	// Without lists the locations that were out of contact, which the operator has declared stopped.
+	Without Locations `json:"without,omitempty"`
+}
+
+// ParseActivation returns the Activation of an override.
+func ParseActivation(location routing.LocationName, detail []byte) Activation {
+	a := Activation{Location: location, Generation: firstGeneration}
+	_ = json.Unmarshal(detail, &a) // stored overrides can lack the detail
+	return a
+}
+
+// appliedTo returns the activated location, or "" if the profile has moved on since the activation.
+func (a Activation) appliedTo(r Record) routing.LocationName {
+	if a.Generation > r.Claim.Generation || a.Generation == r.Claim.Generation && a.Location == r.Location {
+		return a.Location
 	}
+	return ""
 }
 
-// trackActivation sets p.Forced and p.ActivationEnded. A Record can arrive before its override, so a missing
-// override shows the end only to a node that has had it, has heard of the end, or has restarted with the Record.
-func (p *profile) trackActivation() {
-	forced := p.view.Forced != ""
-	p.Forced = forced && p.view.Forced == p.Location
-	p.knewOverride = p.knewOverride || p.Forced
-	p.ActivationEnded = !forced && p.knewOverride && p.Cause == CauseForced && p.Term == p.ForcedTerm
-}
-
-// showsActivation reports whether a gateway's status tells if the active location is forced. One from
-// before the activation cannot show that it has ended.
-func (p *profile) showsActivation(theirs ProfileStatus) bool {
-	return theirs.Location == p.Location && (theirs.Forced || theirs.Term >= p.ForcedTerm)
-}
-
-// servesByActivation reports whether this gateway serves because of an operator, and a majority that does not
-// know of that has chosen another location. Statuses can arrive long before the override does.
-func (p *profile) servesByActivation(theirs ProfileStatus) bool {
-	byOperator := theirs.ForcedTerm >= p.Term || theirs.Pinned
-	return p.Forced && p.Pinned && p.Busy && theirs.Location != p.Location && !byOperator
-}
-
-// outranksEndedActivation reports whether another node's Record is an activation that began and ended in a
-// minority, while this side has had a majority all along or has made a later decision.
-func (e *Election) outranksEndedActivation(p *profile, theirs ProfileStatus) bool {
-	if !theirs.ActivationEnded || theirs.Established && e.quorum.hasMajorities() {
-		return false
+// NextActivation returns the Activation for a command that this node accepts now.
+func (e *Election) NextActivation(name routing.ProfileName, location routing.LocationName) Activation {
+	a, p := Activation{Location: location, Generation: firstGeneration}, e.profiles[name]
+	if p == nil {
+		return a
 	}
-	hasMajority := p.Current && p.Established && e.now.Sub(p.lastMajority) < stopTime // the machine may have been suspended
-	keptMajority := hasMajority && p.CurrentSince.Before(theirs.Decided)
-	return keptMajority || theirs.overlooked(p.Record) && p.Decided.After(theirs.Decided)
-}
-
-// overlooked reports whether the last activation in r was made without knowing another Record.
-func (r Record) overlooked(other Record) bool {
-	repeats := other.Cause == CauseForced && other.Location == r.Location
-	return !repeats && r.ForcedFrom > 0 && r.ForcedFrom < other.Term && other.Term < r.ForcedTerm
-}
-
-// overrule writes this node's Record again, with a term above that of a Record with another history.
-func (e *Election) overrule(p *profile, theirs Record) {
-	next := p.Record
-	next.Term, next.ForcedTerm, next.ForcedFrom = theirs.Term+1, theirs.ForcedTerm, p.Term
-	if p.Forced {
-		next.Cause, next.Previous, next.ForcedTerm, next.ForcedFrom = CauseForced, theirs.Location, next.Term, theirs.Term
+	a.Generation = max(p.Claim.Generation, p.view.Activation.Generation) + 1
+	// Repeating a command must not outrank a rival activation on the other side of a partition.
+	if uncommitted := p.Claim != p.Record.Claim && !p.Claim.ByDatabase; uncommitted && p.effective.Location == location {
+		a.Generation = p.Claim.Generation
 	}
-	p.setRecord(next, e.now)
-	p.depose(theirs.Location)
+	if p.Activated == location {
+		a.Generation = p.view.Activation.Generation
+	}
+	for _, c := range p.view.Candidates {
+		if !e.anyMember(func(m Member) bool { return m.Location == c.Location && e.heardWithin(m.ID, minSilence) }) {
+			a.Without = a.Without.with(c.Location)
+		}
+	}
+	return a
 }
 
-// deposeOverlooked applies this node's previous Record to one whose author activated a location without knowing it.
-func (p *profile) deposeOverlooked(old Record) {
-	if !p.overlooked(old) {
+// claimActivation makes the Claim for an activation, at the nodes that will send requests to its location.
+func (e *Election) claimActivation(p *profile) {
+	a, c := p.view.Activation, p.view.candidate(p.Activated)
+	responsible := e.self.NameServer
+	if c.Gateways || c.ExpectsNodes {
+		responsible = e.self.Gateway && e.self.Location == a.Location && p.Current
+	}
+	if !responsible || !e.settled || a.Generation == p.Claim.Generation {
 		return
 	}
-	for _, location := range old.deposed(p.view).List() {
-		p.depose(routing.LocationName(location))
+	informed := func(theirs ProfileStatus) bool { return theirs.Activated == a.Location }
+	if p.view.hasGateways() && !e.othersStopped(p, a.Location, p.activatedSince, informed) {
+		return
 	}
-	p.depose(old.Location)
-	p.ForcedFrom = old.Term // other nodes that return with the same Record must not undo a release
+	claim := Claim{Generation: a.Generation, Locations: LocationsOf(a.Location)}
+	if r := p.effective; r.Location != a.Location && (r.Location != "" || r.undecided()) && p.view.deposes() {
+		claim.Deposed = p.view.locations().without(a.Location)
+	}
+	e.claim(p, claim)
 }
 
-// depose deposes a location, unless it is the active one.
-func (p *profile) depose(location routing.LocationName) {
-	if location != p.Location {
-		p.Failback = p.Failback.after(Record{Location: p.Location, Previous: location}, true, p.view)
-		p.Failback.Revision++
+// othersStopped reports whether each gateway outside a location is informed and idle, or has had the time to stop.
+func (e *Election) othersStopped(p *profile, at routing.LocationName, since time.Time, informed func(ProfileStatus) bool) bool {
+	return e.blockers(func(g *peer) bool {
+		theirs := e.profileAt(g.member.ID, p)
+		if e.present(g.member.ID) {
+			return g.member.Location != at && (theirs.Busy || theirs.Planned && !informed(theirs))
+		}
+		return g.member.Location != at && e.now.Sub(g.running) < stopTime && e.now.Sub(since) < stopTime
+	}) == nil
+}
+
+// mayCommitClaim reports whether the leader can make a Claim the Record. If an activation has ended in a minority,
+// the other locations first get the chance to contest it.
+func (e *Election) mayCommitClaim(p *profile) bool {
+	informed := func(theirs ProfileStatus) bool { return theirs.Claim == p.Claim }
+	return p.Claim.ByDatabase || p.Activated != "" || e.othersStopped(p, p.effective.Location, p.claimedSince, informed)
+}
+
+// isApart reports whether a location of a profile has been out of contact for some time.
+func (e *Election) isApart(p *profile, d time.Duration) bool {
+	return slices.ContainsFunc(p.view.Candidates, func(c Candidate) bool {
+		hasNodes := e.anyMember(func(m Member) bool { return m.Location == c.Location })
+		return hasNodes && e.now.Sub(latest(e.lastHeard(c.Location), p.began)) >= d
+	})
+}
+
+// trackRequests sets p.servedApart to when this gateway first admitted a request while another location was out
+// of contact for long enough to be activated.
+func (e *Election) trackRequests(p *profile, admitted time.Time) {
+	if !e.isApart(p, stopTime) {
+		p.servedApart = time.Time{}
+	} else if p.servedApart.IsZero() && e.now.Sub(admitted) < time.Second {
+		p.servedApart = e.now
 	}
 }
 
-// mayBeReplaced reports whether an operator may have activated a location while this node was stopped.
-func (e *Election) mayBeReplaced(p *profile) bool {
-	if e.needsMajority(p) {
-		return !p.Current
+// contested returns another node's Claim. If that is an activation that has ended, and this location has served
+// clients meanwhile, it adds this location, because each now has writes that the other lacks.
+func (e *Election) contested(name routing.ProfileName, theirs ProfileStatus) Claim {
+	c, p := theirs.Claim, e.profiles[name]
+	if p == nil || c.ByDatabase || c.Generation <= p.Claim.Generation || theirs.Activated != "" {
+		return c
 	}
-	return slices.ContainsFunc(e.members, func(m Member) bool { return m.Voter && e.lastHeard(m.Location).IsZero() })
+	if p.Busy && !p.servedApart.IsZero() && e.now.Sub(p.servedApart) > Lease {
+		c.Locations = c.Locations.with(e.self.Location)
+	}
+	return c
 }

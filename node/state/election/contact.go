@@ -1,98 +1,53 @@
 package election
 
 import (
-	"cmp"
+	"slices"
 	"time"
 
 	"meridian/routing"
 )
 
-const (
-	// A node that does not respond is taken to be gone, rather than this one to be cut off, once calls
-	// have failed for minSilence although traffic arrived before each. That is longer than one call, which
-	// may fail on a connection that an outage has broken.
-	minSilence = 2500 * time.Millisecond
-	// maxRoundTrip is how long before an outage a call can have been sent that fails because of it.
-	maxRoundTrip = 750 * time.Millisecond
-	// maxStartup is how long to wait for a starting node, which may know that this location was replaced.
-	maxStartup = 4 * time.Second
-	// dialMargin is how long a new connection may take beyond its round trips.
-	dialMargin = 150 * time.Millisecond
-	// publicMemory is how long public traffic shows that a node usually has some. Traffic from private
-	// addresses then proves nothing, because it continues in a region that is cut off.
-	publicMemory = 10 * time.Minute
-)
+// minSilence is how long a node must have sent nothing to count as silent. Nodes call each other every second.
+const minSilence = 2 * time.Second
 
-// Arrivals says when traffic last arrived at this node. Its own probes do not count.
-type Arrivals struct {
-	Public  time.Time // anything from a public address
-	Query   time.Time // a DNS query from any other machine
-	Request time.Time // a request for a profile with singleActive
-}
+// NodeID identifies a node.
+type NodeID string
 
-// Call describes a call of another node that has ended.
-type Call struct {
-	To          NodeID
-	Sent, Ended time.Time
-	Arrivals    Arrivals // when it was sent
-	Reply       *Status  // nil if the call has failed
-	Refused     bool     // the node's machine has refused the connection
-	Declined    bool     // the node returned an error, because it is starting
-	NoHandshake bool     // the connection was accepted, but the node did not complete the handshake
+// Member describes a registered node.
+type Member struct {
+	ID         NodeID
+	Name       string
+	Location   routing.LocationName
+	Gateway    bool
+	NameServer bool
+	MayVote    bool
+
+	Alive    bool // gossip has news of it
+	Left     bool // it has shut down
+	Replaced bool // it is out of contact, and another node has taken its name
 }
 
 // peer is what this node knows about another.
 type peer struct {
+	member  Member
+	listed  time.Time // when it was last a member
 	status  Status
 	heard   time.Time // when it last sent a status
-	known   time.Time // when this node learned of it
+	running time.Time // when any node last had news of it
 	called  bool      // a call has ended
 	replied time.Time // when the latest call that it answered was sent
-
-	roundTrip time.Duration                 // of its fastest call
-	confirmed map[routing.ProfileName]Saved // its latest reply
-
-	silence       silence // is enough to continue to serve
-	publicSilence silence // is needed to take over
-	hang          silence // calls with NoHandshake
 }
 
-// silence is a run of calls that have failed although this node's network worked.
-type silence struct {
-	since, until time.Time
-
-	firstFailure time.Time // when the first call that failed was sent, with or without traffic
-	outlasted    bool      // traffic has arrived after that, so it has not ended together with the contact
-}
-
-func (s *silence) add(c *Call, arrival time.Time) {
-	if s.firstFailure.IsZero() {
-		s.firstFailure = c.Sent
-	}
-	switch {
-	case c.Refused, c.Declined:
-		s.since, s.until, s.outlasted = c.Ended.Add(-minSilence), c.Ended, true
-	case c.Reply != nil:
-		*s = silence{}
-	case c.Sent.Sub(arrival) < Lease:
-		if c.Sent.Sub(s.until) > Lease {
-			s.since = c.Sent
-		}
-		s.until, s.outlasted = c.Ended, s.outlasted || arrival.Sub(s.firstFailure) > maxRoundTrip
-	}
-}
-
-// shownAt returns when the silence was last seen, if it has lasted long enough, and otherwise the zero time.
-func (s silence) shownAt() time.Time {
-	if !s.outlasted || s.until.Sub(s.since) < minSilence {
-		return time.Time{}
-	}
-	return s.until
+// Reply is the response to a call with a Status.
+type Reply struct {
+	Status *Status
+	// Lease is the rest of the node's lease. It is valid for the State in Status, and for every later one.
+	Lease time.Duration
 }
 
 func (e *Election) peer(id NodeID) *peer {
 	if e.peers[id] == nil {
-		e.peers[id] = &peer{known: latest(e.now, e.started)}
+		e.peers[id] = &peer{listed: e.now, running: e.started}
 	}
 	return e.peers[id]
 }
@@ -102,117 +57,104 @@ func (e *Election) Receive(now time.Time, from NodeID, s *Status) {
 	p := e.peer(from)
 	if p.heard = now; !s.Started.Equal(p.status.Started) || s.Sequence > p.status.Sequence {
 		p.status = *s
+		e.adopt(s)
 	}
 }
 
-// Heard returns the latest status of another node, which must not be modified.
-func (e *Election) Heard(from NodeID) *Status { return &e.peer(from).status }
-
-// Called records the result of a call.
-func (e *Election) Called(c *Call) {
-	p := e.peer(c.To)
-	public := c.Arrivals.Public
-	if public.IsZero() || p.heard.Sub(public) > publicMemory {
-		public = latest(c.Arrivals.Query, c.Arrivals.Request)
-	}
-	p.called = true
-	if e.awaitsStartup(c) {
+// Called records the result of a call, whose reply has no status if it has failed.
+func (e *Election) Called(to NodeID, sent, now time.Time, r Reply) {
+	p := e.peer(to)
+	if p.called = true; r.Status == nil {
 		return
 	}
-	p.silence.add(c, latest(c.Arrivals.Public, c.Arrivals.Request))
-	p.publicSilence.add(c, public)
-	if c.NoHandshake {
-		p.hang.add(c, c.Sent)
-	} else {
-		p.hang = silence{}
-	}
-	if c.Reply == nil {
-		return
-	}
-	if took := max(c.Ended.Sub(c.Sent), 1); p.roundTrip == 0 || took < p.roundTrip {
-		p.roundTrip = took
-	}
-	e.Receive(c.Ended, c.To, c.Reply)
-	p.replied, p.confirmed = c.Sent, map[routing.ProfileName]Saved{}
-	for name, s := range c.Reply.Profiles {
-		p.confirmed[name] = s.Saved
+	e.Receive(now, to, r.Status)
+	if p.replied = sent; r.Lease > 0 && r.Status.Group == e.state.Group {
+		e.leaseUntil = latest(e.leaseUntil, sent.Add(min(r.Lease, Lease)))
 	}
 }
 
-// awaitsStartup reports whether to wait for a node that has declined a call. There is no need to if this
-// node has recently checked that it was not replaced. All nodes share one time limit.
-func (e *Election) awaitsStartup(c *Call) bool {
-	if c.Ended.Sub(e.checkedOthers()) < Lease {
-		e.startupEnd = time.Time{}
-	} else if c.Declined && e.startupEnd.IsZero() {
-		e.startupEnd = c.Ended.Add(maxStartup)
+func (e *Election) setMembers(all []Member) {
+	e.members, e.replaced = nil, nil
+	for _, m := range all {
+		if m.Replaced {
+			e.replaced = append(e.replaced, m)
+		} else {
+			e.members = append(e.members, m)
+		}
 	}
-	return c.Declined && c.Ended.Before(e.startupEnd)
+	if !slices.ContainsFunc(e.members, func(m Member) bool { return m.ID == e.self.ID }) {
+		e.members = append(e.members, e.self)
+	}
+	for _, m := range e.members {
+		p := e.peer(m.ID)
+		if p.member, p.listed = m, e.now; m.Alive || e.heardByAny(m.ID) {
+			p.running = e.now
+		}
+	}
+	for id, p := range e.peers {
+		if e.now.Sub(latest(p.listed, p.heard)) > stopTime {
+			delete(e.peers, id)
+		}
+	}
+	e.settled = e.settled || !e.anyMember(func(m Member) bool { return m.ID != e.self.ID && !e.peer(m.ID).called })
+}
+
+// Settled reports whether every other node has been asked for its State since the start.
+func (e *Election) Settled() bool { return e.settled }
+
+func (e *Election) anyMember(meets func(Member) bool) bool {
+	return slices.ContainsFunc(e.members, meets)
+}
+
+func (e *Election) statusOf(id NodeID) *Status {
+	if id == e.self.ID {
+		return &e.status
+	}
+	return &e.peer(id).status
+}
+
+// profileAt returns a node's state of a profile. Unlike statusOf, it includes what this node has not published yet.
+func (e *Election) profileAt(id NodeID, p *profile) ProfileStatus {
+	if id == e.self.ID {
+		return p.ProfileStatus
+	}
+	return e.peer(id).status.Profiles[p.name]
+}
+
+func (e *Election) heardWithin(id NodeID, d time.Duration) bool {
+	return id == e.self.ID || e.now.Sub(e.peer(id).heard) < d
 }
 
 // present reports whether a node is this one, or is in contact.
-func (e *Election) present(id NodeID) bool {
-	return id == e.self.ID || e.now.Sub(e.peer(id).heard) < Lease
+func (e *Election) present(id NodeID) bool { return e.heardWithin(id, Lease) }
+
+// responds is like present, but only replies count. Other nodes' calls may have been queued for a long time.
+func (e *Election) responds(id NodeID) bool {
+	return id == e.self.ID || e.now.Sub(e.peer(id).replied) < Lease
 }
 
-// responds reports whether a node is this one, or has replied within some time, or is newer than that.
-func (e *Election) responds(id NodeID, within time.Duration) bool {
-	return e.now.Sub(e.lastReply(id)) < within
+// heardByAny reports whether this node, or another that it hears, has just heard from a node.
+func (e *Election) heardByAny(id NodeID) bool {
+	return e.heardWithin(id, minSilence) || e.anyMember(func(m Member) bool {
+		return m.ID != e.self.ID && e.heardWithin(m.ID, minSilence) && slices.Contains(e.peer(m.ID).status.Hears, id)
+	})
 }
 
-func (e *Election) lastReply(id NodeID) time.Time {
-	if id == e.self.ID {
-		return e.now
-	}
-	return latest(e.peer(id).replied, e.peer(id).known)
+// isSilent reports whether no node hears from any gateway of a location.
+func (e *Election) isSilent(location routing.LocationName) bool {
+	return !e.anyMember(func(m Member) bool { return m.Gateway && m.Location == location && e.heardByAny(m.ID) })
 }
 
-// gone reports whether a node is silent, and there is good evidence that this one is not cut off.
-func (e *Election) gone(id NodeID) bool {
-	return e.now.Sub(e.peer(id).publicSilence.shownAt()) < Lease
+// anyGateway reports whether a gateway of a location is in contact, and its status meets a condition.
+func (e *Election) anyGateway(location routing.LocationName, meets func(*Status) bool) bool {
+	return e.anyMember(func(m Member) bool {
+		return m.Gateway && m.Location == location && e.present(m.ID) && meets(e.statusOf(m.ID))
+	})
 }
 
-// checkedOthers returns when this node last made sure that the other location has not taken over, or
-// cannot be asked. A node that was cut off must do that before it serves again.
-func (e *Election) checkedOthers() time.Time {
-	var replied time.Time
-	silent := e.now
-	for _, m := range e.members {
-		if p := e.peer(m.ID); m.Location != e.self.Location && (m.Gateway || m.Voter) {
-			replied = latest(replied, p.replied)
-			if at := p.silence.shownAt(); at.Before(silent) {
-				silent = at
-			}
-		}
-	}
-	return latest(latest(replied, silent), e.unreachable)
+func (e *Election) inContact(location routing.LocationName) bool {
+	return e.anyGateway(location, func(*Status) bool { return true })
 }
-
-// Successor is a node that would know if this one had been replaced.
-type Successor struct {
-	ID NodeID
-	// Hung is true if its kernel or load balancer has been accepting connections on which it does not respond.
-	Hung bool
-}
-
-// Successors lists the nodes to ask, and returns how long a new connection to them may take.
-// There are none until their calls have had time to fail.
-func (e *Election) Successors() (all []Successor, timeout time.Duration) {
-	for _, m := range e.members {
-		if p := e.peer(m.ID); m.Location != e.self.Location && (m.Gateway || m.Voter) {
-			if e.present(m.ID) || e.now.Sub(p.known) < minSilence {
-				return nil, 0
-			}
-			all = append(all, Successor{ID: m.ID, Hung: e.now.Sub(p.hang.shownAt()) < Lease})
-			timeout = max(timeout, dialMargin+3*cmp.Or(p.roundTrip, dialMargin))
-		}
-	}
-	return all, timeout
-}
-
-// Unreachable records that none of the Successors responded at a time when a request had just arrived.
-// Without traffic, failed calls do not show which side is cut off.
-func (e *Election) Unreachable(at time.Time) { e.unreachable = at }
 
 // lastHeard returns when any node of a location was last in contact.
 func (e *Election) lastHeard(location routing.LocationName) (heard time.Time) {
@@ -226,6 +168,18 @@ func (e *Election) lastHeard(location routing.LocationName) (heard time.Time) {
 		}
 	}
 	return heard
+}
+
+// blockers lists the names of the gateways that meet a condition. It includes those that have just been removed
+// from the cluster, because they may still serve.
+func (e *Election) blockers(meets func(*peer) bool) (names []string) {
+	for _, other := range e.peers {
+		if m := other.member; m.Gateway && (!m.Left || e.present(m.ID)) && meets(other) {
+			names = append(names, m.Name)
+		}
+	}
+	slices.Sort(names)
+	return names
 }
 
 func latest(a, b time.Time) time.Time {

@@ -1,28 +1,21 @@
-// Package election chooses the active location of each profile with singleActive, and makes sure
-// that no two locations serve it at once. It does no I/O, and takes the time as an argument.
+// Package election chooses the active location of each profile with singleActive, and makes sure that no two
+// locations serve it at once. It does no I/O, and takes the time as an argument.
 //
-// Every node sends its Status to every other once a second, and gets theirs in reply.
+// A Raft group agrees on a State, with one Record for each profile. Every node also sends its Status to every
+// other once a second. That spreads the State and the leases to the nodes that do not vote.
 //
-//  1. Each voter says which location it wants (wants.go). If a majority wants another one than
-//     that in the Record, any node writes a Record with the next term. The highest Record wins.
-//  2. A gateway that sees a Record for another location stops admitting requests, lets its open
-//     ones finish, and reports that it is idle.
-//  3. A voter confirms a Record once every gateway in the other locations is idle, or has had no
-//     confirmation from this voter for so long that it must have stopped. When a majority has
-//     confirmed it, the Record is established.
-//  4. A gateway serves for Lease after it has asked, and half of the votes have confirmed an
-//     established Record for its location (lease.go).
+// The leader moves a profile in three steps (moves.go):
 //
-// A majority and a half always share a voter (quorum.go), also while the voters change (voters.go), and
-// a voter never confirms two locations at once. Steps 2 to 4 make any Record safe, so an operator's
-// switchover simply writes one (record.go). Leases compare only durations, so clocks need not agree.
+//  1. It commits a closed Record. A gateway that sees it admits no more requests, and reports when it is idle.
+//  2. It waits until the gateways of the location are idle, or until their leases have expired.
+//  3. It commits an open Record for the next location, and deposes the previous one.
 //
-// Two locations have no majority once one is lost. Each then decides alone if the other does not
-// respond although its own network works, so both can be active in a partition. The same rule
-// applies while an operator forces a location to be active. Nodes that were stopped first make sure
-// that this has not happened meanwhile (resume.go). activation.go decides between the Records of
-// locations that were out of contact during an activation, and durable.go says who must have saved a Record.
-// A move begins only if the disks of those nodes work (disktest.go).
+// Gateways need a lease only if the voters are in three or more locations (lease.go). With fewer, the active
+// location serves alone, so a move has to wait for its gateways to respond. Leases compare only durations.
 //
-// A profile with primaryCheck needs no votes, because its database has elected a primary (primary.go).
+// Two decisions must work without a majority: an operator's activation (activation.go), and following the
+// database (primary.go). A node records them in a Claim, which takes precedence over the Record until the leader
+// has committed it. Rival claims leave a profile without an active location.
+//
+// membership.go says when a group is founded, and which nodes vote.
 package election

@@ -1,120 +1,102 @@
 package election
 
 import (
-	"slices"
 	"time"
 )
 
-// confirm sets p.Unsaved, p.Clear and p.Established.
-func (e *Election) confirm(p *profile) {
-	p.Unsaved = e.onDisk[p.name].compare(p.Record) != 0
-	p.Clear = p.Clear || e.settled && p.Location != "" && !e.awaitsSave(p) && e.othersStopped(p, e.started)
-	if p.Established || !p.Clear || !e.isDurable(p) {
+const (
+	// Lease is how long a gateway may admit requests after it has asked for a ReadIndex.
+	Lease = 5 * time.Second
+	// DrainTime is how long open requests may take after their location was closed, but they get at most LeaseGrace
+	// beyond the last lease. They are aborted then, which takes up to AbortTime. A backend that works on an aborted
+	// request for longer than that can overlap with the next location.
+	DrainTime  = 4 * time.Second
+	LeaseGrace = time.Second
+	AbortTime  = 1500 * time.Millisecond
+	// stopTime is the time after which a gateway without a new lease has stopped, even if its clock is 5 % slow.
+	stopTime = (Lease + LeaseGrace + AbortTime) * 105 / 100
+	// maxRestart is how long a standby that has no majority still knows that no location was activated.
+	maxRestart = time.Minute
+)
+
+// openUntil returns the time until which this node's gateway may admit requests.
+func (e *Election) openUntil(p *profile) time.Time {
+	r := p.effective
+	switch {
+	case !e.self.Gateway, !e.settled, !p.Current, r.Location != e.self.Location, r.Closed != 0:
+	case p.Activated == r.Location:
+		return e.now.Add(Lease)
+	case p.Activated != "", !e.state.exists(), p.view.FollowsPrimary && !e.mayServeAsPrimary(p):
+	case !e.byMajority:
+		return e.now.Add(Lease)
+	case p.Claim == p.Record.Claim, p.Claim.ByDatabase, p.Busy: // see mayCommitClaim
+		return e.leaseUntil
+	}
+	return time.Time{}
+}
+
+// trackCurrent sets p.Current and p.awaited.
+//
+// An operator may activate a location after stopping the nodes of the others. A node that starts cannot tell
+// that location from a lost one, so it must hear from every location, or from a node that has kept running.
+func (e *Election) trackCurrent(p *profile) {
+	keeps := !e.byMajority || p.effective.Location == e.self.Location || e.now.Sub(e.leaseUntil) < maxRestart
+	vouched := func(m Member) bool { return e.responds(m.ID) && e.profileAt(m.ID, p).Current }
+	if p.Current, p.awaited = keeps && (p.Current || e.anyMember(vouched)), ""; p.Current {
 		return
 	}
-	// The present voters know nothing of the leases that earlier ones have granted.
-	confirmed := func(id NodeID) bool { return !e.confirmedAt(id, p).IsZero() }
-	p.Established = e.quorum.reaches(majority, confirmed) && e.othersStopped(p, e.votersChanged)
+	if isNew := p.effective == (Record{}); !isNew || !e.state.exists() {
+		p.awaited = e.missingLocations(p)
+	}
+	p.Current = p.awaited == "" && e.settled && (e.leased() || p.Activated == e.self.Location)
 }
 
-// drained returns Result.Drained. Without a majority, a silent location may continue to serve,
-// and is then still busy when it returns, although p.Clear is set.
-func (e *Election) drained(p *profile) bool {
-	if e.needsMajority(p) {
-		return p.Clear && p.Established
+// missingLocations lists the other locations of a profile that could have been activated, and have not been heard.
+func (e *Election) missingLocations(p *profile) (missing Locations) {
+	voting, activated := e.state.locations(), p.Activated != ""
+	for _, c := range p.view.Candidates {
+		isThere := func(m Member) bool { return m.Location == c.Location }
+		knows := func(m Member) bool { // a node that was rebuilt does not
+			remembers := activated || e.state.votes(m.ID) || !voting.Has(c.Location)
+			return isThere(m) && remembers && (e.responds(m.ID) || activated && m.Alive)
+		}
+		expected := e.anyMember(isThere) || c.ExpectsNodes && c.Fitness != Disabled && !e.state.exists()
+		excused := c.Location == e.self.Location || activated && p.view.Activation.Without.Has(c.Location)
+		if expected && !excused && !e.anyMember(knows) {
+			missing = missing.with(c.Location)
+		}
 	}
-	informed := func(s *Status) bool { return s.Profiles[p.name].compare(p.Record) == 0 }
-	busy := func(s *Status) bool { return s.Profiles[p.name].Busy }
-	idle := e.anyGateway(p.Previous, informed) && !e.anyGateway(p.Previous, busy)
-	return p.Clear && e.isDurable(p) && (idle || !p.view.HasGatewaysIn(p.Previous))
+	return missing
 }
 
-// othersStopped reports whether no gateway outside the active location can be serving with this
-// node's consent, or with a confirmation from before a time.
-func (e *Election) othersStopped(p *profile, unknownBefore time.Time) bool {
-	stopped := func(id NodeID) bool {
-		theirs := e.statusOf(id).Profiles[p.name]
-		if theirs.compare(p.Record) == 0 && !theirs.Busy {
-			return true
-		}
-		_, recent := p.busyAt[id]
-		return !recent && e.now.Sub(unknownBefore) >= stopTime
+// undrained lists the gateways of the active location that may have requests.
+func (e *Election) undrained(p *profile) []string {
+	r := p.Record
+	if c := p.view.candidate(r.Location); c.Location != "" && !c.Gateways && !c.ExpectsNodes {
+		return nil
 	}
-	for id := range p.busyAt { // a gateway may have been removed from the cluster while it serves
-		if _, registered := e.member(id); !registered {
-			return false
-		}
-	}
-	return !slices.ContainsFunc(e.members, func(m Member) bool {
-		return m.Gateway && m.Location != p.Location && !stopped(m.ID)
+	expired := r.Fenced && r.Closed != 0 && e.now.Sub(p.closedSince) >= stopTime
+	return e.blockers(func(g *peer) bool {
+		theirs := e.profileAt(g.member.ID, p)
+		idle := r.Closed != 0 && theirs.Record.Version >= r.Closed && !theirs.Busy
+		return g.member.Location == r.Location && !idle && (!expired || theirs.Busy && e.present(g.member.ID))
 	})
 }
 
-// lease returns Result.OpenUntil and Result.Alone.
-func (e *Election) lease(p *profile) (until time.Time, alone bool) {
-	isActive := e.self.Gateway && e.settled && p.Location == e.self.Location
-	switch {
-	case !isActive, p.awaited != nil, p.Phase != Complete:
-	case p.view.FollowsPrimary && !p.Forced:
-		if e.mayServeAsPrimary(p) {
-			until = e.now.Add(Lease)
-		}
-	case e.needsMajority(p):
-		if p.Established {
-			until = e.quorum.halfSince(func(id NodeID) time.Time { return e.confirmedAt(id, p) }).Add(Lease)
-		}
-	case !p.Clear, !p.Busy && e.busyElsewhere(p): // the other location may have decided alone since
-	case p.Forced:
-		until = e.now.Add(Lease)
-	case e.isDurable(p):
-		return e.checkedOthers().Add(Lease), true
-	}
-	return until, false
-}
-
-// busyElsewhere reports whether a gateway of another location is in contact and busy.
-func (e *Election) busyElsewhere(p *profile) bool {
-	return slices.ContainsFunc(e.members, func(m Member) bool {
-		return m.Location != e.self.Location && e.present(m.ID) && e.statusOf(m.ID).Profiles[p.name].Busy
+// unfenced lists the gateways of the active location that may not stop when their lease expires.
+func (e *Election) unfenced(p *profile) []string {
+	r := p.Record
+	return e.blockers(func(g *peer) bool {
+		theirs := e.profileAt(g.member.ID, p)
+		known := r.Fenced || theirs.Record.Version >= r.Version && e.present(g.member.ID)
+		return g.member.Location == r.Location && (!known || theirs.Unleased && theirs.Record.Version >= r.Version)
 	})
 }
 
-// confirmedAt returns when a voter was last asked and confirmed the Record, or the zero time.
-func (e *Election) confirmedAt(id NodeID, p *profile) time.Time {
-	theirs, at := p.Saved, e.now
-	if id != e.self.ID {
-		theirs, at = e.peer(id).confirmed[p.name], e.peer(id).replied
+// unstoppable lists the gateways that a move would have to wait for indefinitely.
+func (e *Election) unstoppable(p *profile) []string {
+	if c := p.view.candidate(p.effective.Location); p.effective.Fenced || c.Location != "" && !c.Gateways {
+		return nil
 	}
-	if !theirs.Clear || theirs.compare(p.Record) != 0 {
-		return time.Time{}
-	}
-	return at
-}
-
-func (e *Election) byMajority(p *profile) bool {
-	return e.quorum.hasMajorities() && !p.view.FollowsPrimary
-}
-
-func (e *Election) needsMajority(p *profile) bool { return e.byMajority(p) && !p.Forced }
-
-// inQuorum reports whether some nodes are enough to keep or to replace the active location.
-func (e *Election) inQuorum(p *profile, among func(NodeID) bool) bool {
-	if p.Established && e.now.Sub(e.lastHeard(p.Location)) < Lease {
-		return e.quorum.reaches(half, among)
-	}
-	return e.quorum.reaches(majority, among)
-}
-
-// lacksMajority is stricter for a gateway, because only the replies to its own calls give it a lease.
-func (e *Election) lacksMajority(p *profile) bool {
-	inContact := func(id NodeID) bool { return e.present(id) && (!e.self.Gateway || e.responds(id, Lease)) }
-	lacks := p.awaited != nil && !p.Forced || e.needsMajority(p) && !e.inQuorum(p, inContact)
-	return lacks && e.now.Sub(e.started) > Lease
-}
-
-// isStranded returns Result.Stranded.
-func (e *Election) isStranded(p *profile) bool {
-	c := p.view.candidate(p.Location)
-	passive := p.view.FollowsPrimary || !e.quorum.hasMajorities() && p.deposed(p.view).Has(e.self.Location)
-	return passive && c.Gateways && c.Down && e.now.Sub(e.lastHeard(p.Location)) >= Lease
+	return e.blockers(func(g *peer) bool { return g.member.Location == p.effective.Location && !e.present(g.member.ID) })
 }

@@ -1,120 +1,161 @@
 package election
 
 import (
-	"slices"
 	"time"
 
 	"meridian/routing"
 )
 
-// minPrimaryTerm keeps nodes that see different primaries from outbidding each other without a pause.
-const minPrimaryTerm = time.Second
+const (
+	// rivalTime is how long two locations must pass together to be rivals. In a switchover, news of the old
+	// primary can be late.
+	rivalTime = 3 * time.Second
+	// replicaTime is how long a deposed location must reply as a replica. A stale primary does so while it starts.
+	replicaTime = 10 * time.Second
+)
 
-// followPrimary takes the place of the vote for a profile with primaryCheck. The active location stays
-// while it passes, so a stale primary that returns does not replace it.
-func (e *Election) followPrimary(p *profile) {
-	p.Wants, p.Why, p.suspect, p.failedSince = p.Location, "", p.Phase != Complete, time.Time{}
-	e.trackChecks(p)
-	switch forced := p.view.Forced; {
-	case !e.settled, p.Location != "" && e.now.Sub(p.since) < minPrimaryTerm:
-	case forced != "":
-		if forced != p.Location {
-			e.moveTo(p, forced, CauseForced)
+// database is what the nodes in contact say about a profile's primaryCheck.
+type database struct {
+	primaries Locations // see Checks.Primary
+	passing   Locations // those of them whose latest probe has passed, at a node that is not silent
+	replicas  Locations
+	checked   Locations // those with any result
+
+	passingSince, replicasSince time.Time // when passing, and when either passing or replicas, last changed
+
+	demoted    bool      // the last proper reply to this location's check did not pass
+	hadPrimary time.Time // see Result.WithoutPrimary
+	allChecked time.Time // see Result.Unchecked
+	silentAt   time.Time // when the active location's gateways were last heard by any node
+}
+
+func (e *Election) readChecks(p *profile) {
+	var primaries, passing, replicas, checked Locations
+	for _, m := range e.members {
+		if theirs := e.profileAt(m.ID, p).Checks; e.present(m.ID) {
+			primaries, checked = primaries.union(theirs.Primary), checked.union(theirs.Primary).union(theirs.Replica)
+			if replicas = replicas.union(theirs.Replica); e.heardWithin(m.ID, minSilence) {
+				passing = passing.union(theirs.Primary.minus(theirs.Unchecked))
+			}
 		}
-	case p.Phase == Complete && p.Primary != "" && e.hasYielded(p) && !e.forcedElsewhere(p):
-		e.moveTo(p, routing.LocationName(p.Primary.List()[0]), CausePrimary)
+	}
+	d, here := &p.database, e.self.Location
+	if replicas = replicas.minus(primaries); passing != d.passing {
+		d.passingSince, d.replicasSince = e.now, e.now
+	} else if replicas != d.replicas {
+		d.replicasSince = e.now
+	}
+	d.primaries, d.passing, d.replicas, d.checked = primaries, passing, replicas, checked
+	d.demoted = p.Replica.Has(here) || d.demoted && !p.Primary.Has(here)
+	if d.silentAt.IsZero() || !e.isSilent(p.effective.Location) {
+		d.silentAt = e.now
 	}
 }
 
-// SetChecks sets ProfileStatus.Primary and CheckFails. It must be called right before each Step, because
-// the results of the previous one are out of date if the process was suspended in between.
-func (e *Election) SetChecks(name routing.ProfileName, passing Locations, fails bool) {
-	if p := e.profiles[name]; p != nil {
-		p.Primary, p.CheckFails = passing, fails
-	}
-}
-
-// trackChecks sets p.demoted and p.Contested.
-func (e *Election) trackChecks(p *profile) {
-	rival := p.Primary.set(p.Location, false) != ""
-	if !rival || !e.isPrimary(p, p.Location) {
-		p.onePrimary = e.now
-	}
-	if p.CheckFails || p.began.Equal(e.now) {
+// followPrimary takes the place of the leader's moves for a profile with primaryCheck. Any node may act.
+func (e *Election) followPrimary(p *profile) {
+	e.readChecks(p)
+	// Nodes that see different results must not outbid each other without a pause.
+	if !e.settled || !e.state.exists() || e.byMajority && !e.leased() || e.now.Sub(p.claimedSince) < time.Second {
 		return
 	}
-	// The last pass of a lost primary is remembered for up to two leases.
-	p.Contested = rival && (p.Contested || e.now.Sub(p.onePrimary) > 2*Lease)
-	p.demoted = !p.Primary.Has(e.self.Location)
-}
-
-// hasYielded reports whether another location that passes may replace the active one.
-func (e *Election) hasYielded(p *profile) bool {
-	nodes, replica := 0, false
-	for _, m := range e.members {
-		theirs, reported := e.statusOf(m.ID).Profiles[p.name]
-		if m.ID == e.self.ID {
-			theirs = p.ProfileStatus // the published status is older than SetChecks
+	r, d := p.effective, &p.database
+	claim := Claim{Locations: LocationsOf(r.Location), Deposed: r.Deposed, ByDatabase: true}
+	switch to := e.nextPrimary(p); {
+	case to != "":
+		if claim.Locations = LocationsOf(to); !d.replicas.Has(r.Location) {
+			claim.Deposed = claim.Deposed.with(r.Location)
 		}
-		if m.Location == p.Location {
-			nodes, replica = nodes+1, replica || reported && e.present(m.ID) && !theirs.CheckFails
-		}
-	}
-	return !e.isPrimary(p, p.Location) && (!p.Contested || replica || nodes == 0)
-}
-
-// isPrimary reports whether a location passes its check at a node that is in contact.
-func (e *Election) isPrimary(p *profile, location routing.LocationName) bool {
-	passes := func(s ProfileStatus) bool { return s.Primary.Has(location) }
-	return passes(p.ProfileStatus) || e.anyPeer(p.name, passes)
-}
-
-func (e *Election) primaries(p *profile) (all Locations) {
-	for _, c := range p.view.Candidates {
-		if p.view.FollowsPrimary && e.isPrimary(p, c.Location) {
-			all = all.set(c.Location, true)
+		p.Current = p.Current || to == e.self.Location
+	case r.Location == "" && !r.undecided() && d.passing.only() == "" && d.passing != "":
+		claim.Locations = d.passing
+	case !d.passing.Has(r.Location):
+		return
+	default:
+		if claim.Deposed = e.staleLocations(p); claim.Deposed == r.Deposed {
+			return
 		}
 	}
-	return all
+	e.claim(p, claim)
+}
+
+// staleLocations returns the deposed locations while the active one passes its check.
+func (e *Election) staleLocations(p *profile) Locations {
+	r, d := p.effective, &p.database
+	stale := r.Deposed
+	if e.now.Sub(d.passingSince) >= rivalTime {
+		stale = stale.union(d.passing.without(r.Location))
+	}
+	if e.now.Sub(d.replicasSince) >= replicaTime {
+		stale = stale.minus(d.replicas)
+	}
+	return stale
+}
+
+// nextPrimary returns the location that may take over now, or "".
+func (e *Election) nextPrimary(p *profile) routing.LocationName {
+	r, d := p.effective, &p.database
+	if r.Location == "" {
+		return e.firstPrimary(p)
+	}
+	to := d.passing.without(r.Location).minus(r.Deposed).only()
+	if s := r.Switchover; s.To != r.Location && d.passing.Has(s.To) {
+		if to = s.To; !e.ready(p, to) {
+			return ""
+		} else if s.Drained && !s.Paused { // the operator has settled a split
+			return to
+		}
+	}
+	unreachable := p.view.HasGatewaysIn(r.Location) && !e.inContact(r.Location)
+	if d.primaries.Has(r.Location) || unreachable && e.now.Sub(d.silentAt) < stopTime {
+		return ""
+	}
+	return to
+}
+
+// firstPrimary is nextPrimary for a profile without an active location.
+func (e *Election) firstPrimary(p *profile) routing.LocationName {
+	d := &p.database
+	to := d.primaries.only()
+	others := p.view.locations().without(to)
+	settled := others.minus(d.checked) == "" || e.now.Sub(p.began) >= Lease
+	if p.effective.undecided() {
+		settled = others.minus(d.replicas) == "" && e.now.Sub(d.replicasSince) >= replicaTime
+	}
+	if !settled || !p.Current && p.view.hasGateways() {
+		return ""
+	}
+	return to
+}
+
+// mayServeAsPrimary reports whether this gateway of the active location may open. A check that gets no
+// proper reply does not stop it, unless another location may take over.
+func (e *Election) mayServeAsPrimary(p *profile) bool {
+	if p.Primary.Has(e.self.Location) {
+		return true
+	}
+	for _, name := range p.view.locations().without(e.self.Location).minus(p.effective.Deposed).List() {
+		at := routing.LocationName(name)
+		responds := e.anyMember(func(m Member) bool { return m.Location == at && e.responds(m.ID) })
+		if !responds || p.database.primaries.Has(at) {
+			return false
+		}
+	}
+	return !p.database.demoted
 }
 
 // unchecked returns Result.Unchecked.
 func (e *Election) unchecked(p *profile) (all Locations) {
 	for _, m := range e.members {
-		if m.Location != e.self.Location && e.present(m.ID) && e.statusOf(m.ID).Profiles[p.name].CheckFails {
-			all = all.set(m.Location, true)
+		if m.Location != e.self.Location && e.present(m.ID) && e.profileAt(m.ID, p).Unchecked.Has(m.Location) {
+			all = all.with(m.Location)
 		}
 	}
 	if all == "" {
-		p.allChecked = e.now
+		p.database.allChecked = e.now
 	}
-	if e.now.Sub(latest(p.allChecked, p.began)) < stopTime {
+	if e.now.Sub(latest(p.database.allChecked, p.began)) < replicaTime {
 		return ""
 	}
 	return all
-}
-
-// mayServeAsPrimary reports whether this gateway of the active location may open. A check that gets no
-// proper reply does not stop it, unless another location may be serving.
-func (e *Election) mayServeAsPrimary(p *profile) bool {
-	mayServe := func(c Candidate) bool { return c.Location != p.Location && e.mayBePrimary(p, c.Location) }
-	return p.Primary.Has(p.Location) || p.CheckFails && !p.demoted && !slices.ContainsFunc(p.view.Candidates, mayServe)
-}
-
-// mayBePrimary reports whether another location passes its check, or could do so without this node knowing.
-// Only replies count, because the other nodes' own calls may have been queued while this process was
-// suspended. If one gateway is silent, another node there must confirm that the database is a replica.
-func (e *Election) mayBePrimary(p *profile, location routing.LocationName) bool {
-	var anyReply, seesReplica, silentGateway bool
-	for _, m := range e.members {
-		switch {
-		case m.Location != location:
-		case e.now.Sub(e.peer(m.ID).replied) >= Lease:
-			silentGateway = silentGateway || m.Gateway
-		default:
-			theirs, reported := e.statusOf(m.ID).Profiles[p.name]
-			anyReply, seesReplica = true, seesReplica || reported && !theirs.CheckFails
-		}
-	}
-	return e.isPrimary(p, location) || !anyReply || silentGateway && !seesReplica
 }

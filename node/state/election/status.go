@@ -1,57 +1,12 @@
 package election
 
 import (
+	"maps"
+	"slices"
 	"time"
 
 	"meridian/routing"
 )
-
-const (
-	// Lease is how long a confirmation lets a gateway admit requests.
-	Lease = 5 * time.Second
-	// DrainTime is how long open requests may take after that. They are aborted then, which takes up
-	// to AbortTime.
-	// A backend that works on an aborted request for longer than that can overlap with the next location.
-	DrainTime = 4 * time.Second
-	AbortTime = 1500 * time.Millisecond
-	// stopTime is the time after which a gateway without a confirmation has stopped.
-	stopTime = Lease + DrainTime + AbortTime
-)
-
-// NodeID identifies a node.
-type NodeID string
-
-// Member describes a registered node.
-type Member struct {
-	ID         NodeID
-	Location   routing.LocationName
-	Gateway    bool
-	NameServer bool
-	Voter      bool
-}
-
-// Saved is the part of a profile's state that survives a restart.
-type Saved struct {
-	Record
-	// Clear is true once no gateway of another location can be serving under an earlier Record.
-	Clear bool `json:"clear,omitempty"`
-	// Established is true once a majority has confirmed the Record.
-	Established bool `json:"established,omitempty"`
-	// Contested is true if another location has passed its primaryCheck at this node while the active one
-	// did too. It is probably stale, so it takes over only when the active one says that it is a replica.
-	Contested bool `json:"contested,omitempty"`
-	// Pinned is true if a gateway of the active location was forced when it was last in contact. It then
-	// serves without a majority, so only an operator can replace it.
-	Pinned bool `json:"pinned,omitempty"`
-	// Releases grows whenever Pinned ends. It tells a node that saw the end from one that missed the start.
-	Releases uint64 `json:"releases,omitempty"`
-	// StandbyLost is true if this node's location is the active one of two, and was running when it lost contact.
-	StandbyLost bool `json:"standbyLost,omitempty"`
-	// ActiveResumesAlone is true if a node of the active location had ResumesAlone at the last contact.
-	ActiveResumesAlone bool `json:"activeResumesAlone,omitempty"`
-	// DiskTest is the number of the latest test of the disks. Saving it is the test (disktest.go).
-	DiskTest uint64 `json:"diskTest,omitempty"`
-}
 
 // Status is what a node tells the others.
 type Status struct {
@@ -59,40 +14,90 @@ type Status struct {
 	Started  time.Time `json:"started"`
 	Sequence uint64    `json:"sequence"`
 
-	// Electorates is the latest list that the node has tried to save. See voters.go.
-	Electorates []Electorate `json:"electorates,omitempty"`
-	Wanted      Electorate   `json:"wanted,omitzero"`
-	Silent      []NodeID     `json:"silent,omitempty"`
+	NodeStatus
+	Position // of the latest State that the node knows
 
-	Leaving  bool                                  `json:"leaving,omitempty"` // it is shutting down, but still serves
+	Hears    []NodeID                              `json:"hears,omitempty"` // the nodes that are not silent to it
 	Profiles map[routing.ProfileName]ProfileStatus `json:"profiles"`
+}
+
+// NodeStatus is the part of a Status that describes the node itself.
+type NodeStatus struct {
+	ReplicaID uint64 `json:"replicaID,omitempty"` // its Voter.ID in the Group
+	Leader    bool   `json:"leader,omitempty"`
+	Leased    bool   `json:"leased,omitempty"`   // it has a lease, so a majority is in contact
+	InUse     bool   `json:"inUse,omitempty"`    // its plan has a profile with singleActive
+	Leaving   bool   `json:"leaving,omitempty"`  // it is shutting down, but still serves
+	Restored  bool   `json:"restored,omitempty"` // it has started from a backup, and knows no Group yet
 }
 
 // ProfileStatus is a node's state of one profile.
 type ProfileStatus struct {
-	Saved
-	Wants routing.LocationName `json:"wants,omitempty"`
-	Why   Cause                `json:"why,omitempty"`
+	Record Record `json:"record,omitzero"`
+	Claim  Claim  `json:"claim,omitzero"` // the latest that the node knows
+	// Activated is the location of the activation that applies at the node.
+	Activated routing.LocationName `json:"activated,omitempty"`
 
-	Primary    Locations `json:"primary,omitempty"`    // those that pass their primaryCheck at this node
-	CheckFails bool      `json:"checkFails,omitempty"` // that of its own location gets no proper reply
+	Planned  bool `json:"planned,omitempty"`  // the node's plan has the profile
+	Current  bool `json:"current,omitempty"`  // the node knows that it has missed no activation (lease.go)
+	Unleased bool `json:"unleased,omitempty"` // its gateway would serve without a lease
 
-	// CurrentSince is when the majority of Current last formed after a gap.
-	CurrentSince time.Time `json:"currentSince,omitzero"`
-	// ActivationEnded is true if the Record is an activation whose override is known to be gone.
-	ActivationEnded bool `json:"activationEnded,omitempty"`
-	// Unsaved is true if the Record is not on the node's disk.
-	Unsaved bool `json:"unsaved,omitempty"`
-	// DiskTested is the DiskTest that the node has saved.
-	DiskTested uint64 `json:"diskTested,omitempty"`
-	// ResumesAlone is true if the node cannot clear StandbyLost on its disk. After a restart, it would serve
-	// without waiting for the standby, so the standby must not take over.
-	ResumesAlone bool `json:"resumesAlone,omitempty"`
+	Checks
+	Local
+}
 
-	Current bool `json:"current,omitempty"` // it is part of a majority that knows it was not replaced
-	Ready   bool `json:"ready,omitempty"`   // its gateway has a backend that works
-	Broken  bool `json:"broken,omitempty"`  // all backends of its gateway are known to fail
-	Forced  bool `json:"forced,omitempty"`  // an operator has activated the location, so it needs no majority
-	Busy    bool `json:"busy,omitempty"`    // its gateway admits requests, or still has open ones
+// Checks holds the results of a profile's primaryCheck at one node.
+type Checks struct {
+	Primary   Locations `json:"primary,omitempty"`   // those that pass, or did so shortly before they fell silent
+	Replica   Locations `json:"replica,omitempty"`   // those that reply that they are not the primary
+	Unchecked Locations `json:"unchecked,omitempty"` // those without a proper reply
+}
+
+// Local is the state of a profile at a node's gateway.
+type Local struct {
+	Ready   bool `json:"ready,omitempty"`   // it has a backend that works
+	Broken  bool `json:"broken,omitempty"`  // all its backends are known to fail
+	Busy    bool `json:"busy,omitempty"`    // it admits requests, or still has open ones
 	Serving bool `json:"serving,omitempty"` // other gateways may relay to it
+}
+
+func (s *Status) state() State {
+	records := Records{}
+	for name, p := range s.Profiles {
+		if p.Record != (Record{}) {
+			records[name] = p.Record
+		}
+	}
+	return State{s.Position, records}
+}
+
+// Publish returns the status to send from now on, which must not be modified, and reports whether it
+// has changed. After a change, Step may have more to do.
+func (e *Election) Publish(local map[routing.ProfileName]Local) (_ *Status, changed bool) {
+	next := Status{
+		Started: e.status.Started, Sequence: e.status.Sequence + 1, Position: e.state.Position,
+		Leader: e.leads(), Leased: e.leased(), InUse: len(e.profiles) > 0, Leaving: e.leaving, Restored: e.restored,
+		Profiles: make(map[routing.ProfileName]ProfileStatus, len(e.state.Records)),
+	}
+	if e.replica.State.Group == e.state.Group {
+		next.ReplicaID = e.replica.ID
+	}
+	for _, m := range e.members {
+		if m.ID != e.self.ID && e.heardWithin(m.ID, minSilence) {
+			next.Hears = append(next.Hears, m.ID)
+		}
+	}
+	for name, r := range e.state.Records {
+		next.Profiles[name] = ProfileStatus{Record: r}
+	}
+	for name, p := range e.profiles {
+		p.Local = local[name]
+		next.Profiles[name] = p.ProfileStatus
+	}
+	same := next.NodeStatus == e.status.NodeStatus && next.compare(&e.status.Position) == 0 &&
+		slices.Equal(next.Hears, e.status.Hears) && maps.Equal(next.Profiles, e.status.Profiles)
+	if !same {
+		e.status = next
+	}
+	return new(e.status), !same
 }

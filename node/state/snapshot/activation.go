@@ -7,6 +7,7 @@ import (
 
 	"meridian/cluster/intent"
 	"meridian/configs"
+	"meridian/node/state/election"
 	"meridian/routing"
 )
 
@@ -52,11 +53,11 @@ func (f *Folding) CheckActivation(id routing.ProfileID, location routing.Locatio
 // addActivations records the locations that operators have activated. It must be called after the
 // other overrides have been added, because those can disable such a location.
 func (f *Folding) addActivations(o *intent.Outcome) {
-	f.overrides.activated = map[routing.ProfileID]routing.LocationName{}
+	f.overrides.activated = map[routing.ProfileID]election.Activation{}
 	for _, id := range f.SingleActiveProfiles() {
-		location := routing.LocationName(o.Effective[f.ActivationTarget(id)].Text)
-		if location != "" && f.CheckActivation(id, location) == nil {
-			f.overrides.activated[id] = location
+		e := o.Effective[f.ActivationTarget(id)]
+		if location := routing.LocationName(e.Text); e.By != nil && f.CheckActivation(id, location) == nil {
+			f.overrides.activated[id] = election.ParseActivation(location, e.By.Detail)
 		}
 	}
 }
@@ -67,12 +68,10 @@ func (f *Folding) forecastActive(now ActiveLocations) ActiveLocations {
 	for _, id := range f.SingleActiveProfiles() {
 		name := f.Service.Plan.Profiles[id].Name
 		a := now[name]
-		switch forced := f.ForcedLocation(id); {
+		switch forced := f.forcedAmong(now, id); {
 		case forced != "":
 			a = ActiveLocation{Location: forced}
-		case a.NoMajority, f.FollowsPrimary(name):
-		case a.Preferred != "" && !a.Deposed.Has(a.Preferred) && f.inService(id, a.Preferred):
-			a.Location = a.Preferred
+		case a.Unavailable(), f.FollowsPrimary(name), a.Holds && f.inService(id, a.Location):
 		default:
 			a.Location = ""
 		}
@@ -92,8 +91,9 @@ func (f *Folding) inService(id routing.ProfileID, location routing.LocationName)
 	})
 }
 
-// AfterFailover replaces the active locations that are down in a forecast for the plan g.
-func (l *Live) AfterFailover(g *Generation, s *routing.Snapshot) *routing.Snapshot {
+// AfterFailover replaces the active locations that are down in a forecast for the plan g. lost lists the
+// locations whose nodes are down too.
+func (l *Live) AfterFailover(g *Generation, s *routing.Snapshot, lost []routing.LocationName) *routing.Snapshot {
 	c := &routing.Change{Endpoints: map[routing.EndpointID]routing.EndpointState{}}
 	for _, profile := range g.SingleActiveProfiles() {
 		name, best := g.Service.Plan.Profiles[profile].Name, routing.TierOff
@@ -103,7 +103,8 @@ func (l *Live) AfterFailover(g *Generation, s *routing.Snapshot) *routing.Snapsh
 			}
 		}
 		before, known := l.Structure.ProfileID(name)
-		if best != routing.TierDegraded || g.FollowsPrimary(name) || known && l.ForcedLocation(before) != "" {
+		needsOperator := l.Active[name].TwoLocations && slices.Contains(lost, l.Active[name].Location)
+		if best != routing.TierDegraded || g.FollowsPrimary(name) || needsOperator || known && l.ForcedLocation(before) != "" {
 			continue
 		}
 		for id, e := range g.Endpoints(profile) {

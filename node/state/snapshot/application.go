@@ -15,7 +15,7 @@ const (
 	NoFault          Application = iota
 	SomeBackendsDown             // some APIs or listeners have no working backend there
 	NoBackends                   // all its backends are in other locations
-	Deposed                      // see election.Failback
+	Deposed                      // see election.Record
 	RequestsFail                 // its backends can be used, but requests do not succeed
 	BackendsDown
 )

@@ -366,7 +366,7 @@ func (g *Generation) Showing(s *routing.Snapshot) *Live {
 // that one report covers all services. That includes a gateway that lacks the majority for a
 // singleActive service, because it fails the service's checks even if the backends are healthy.
 func (l *Live) ExplainsFailure(m *configs.Monitor, locationLost bool) bool {
-	if m.Service != "" && l.Active[m.Profile].NoMajority {
+	if m.Service != "" && l.Active[m.Profile].Unavailable() {
 		return true
 	}
 	return l.Health(m.Refines) == routing.Down && (m.Service != "" || locationLost || l.Assess(m.Location).Withheld())

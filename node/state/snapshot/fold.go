@@ -10,6 +10,7 @@ import (
 	"meridian/internal/drill"
 	"meridian/internal/network/dnswire"
 	"meridian/internal/network/resolver"
+	"meridian/node/state/election"
 	"meridian/routing"
 	"meridian/routing/steering"
 )
@@ -47,7 +48,7 @@ type overrideSet struct {
 	byProfile  map[routing.EndpointID]ProfileOverride // profilesAt, for each endpoint that it affects
 	steered    map[routing.EndpointID]routing.Steered
 	ramping    bool
-	activated  map[routing.ProfileID]routing.LocationName // see ForcedLocation
+	activated  map[routing.ProfileID]election.Activation // see ForcedLocation
 
 	allStopped bool                       // automatic steering is stopped for all profiles
 	stopped    map[routing.ProfileID]bool // it is stopped for these profiles

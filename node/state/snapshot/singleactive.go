@@ -11,24 +11,28 @@ import (
 
 // ActiveLocation is the result of a profile's election at this node.
 type ActiveLocation struct {
-	Location   routing.LocationName // empty until one has been chosen
-	ByMajority bool                 // see election.Result
-	NoMajority bool                 // see election.Result
-	Awaited    string               // election.Result.Awaited, separated by commas
-	Unsaved    election.Locations   // see election.Result
+	Location routing.LocationName // empty until one has been chosen
+	// ByMajority is true if the voters are in three or more locations, and TwoLocations if they are in two.
+	ByMajority, TwoLocations bool
+	Switching                bool // a switchover to Location is not complete
 
-	Deposed   election.Locations
-	Preferred routing.LocationName // see election.Failback
-	Switching bool                 // a switchover to Location is not complete
+	// See election.Result.
+	Obstacle         election.Obstacle
+	Awaited, Deposed election.Locations
+	Holds            bool
+	Outdated         election.Activation
 }
+
+// Unavailable reports whether this node has no active location to send clients to.
+func (a ActiveLocation) Unavailable() bool { return a.Obstacle != election.NoObstacle }
 
 // ActiveLocations holds the ActiveLocation of each profile with singleActive.
 type ActiveLocations map[routing.ProfileName]ActiveLocation
 
-// WithoutMajority lists the profiles with NoMajority that another location could take over.
+// WithoutMajority lists the profiles that another location could take over, because this node lacks a majority.
 func (all ActiveLocations) WithoutMajority() (names []string) {
 	for name, a := range all {
-		if a.NoMajority && a.Awaited == "" && a.Unsaved == "" {
+		if a.Obstacle == election.NoMajority {
 			names = append(names, string(name))
 		}
 	}
@@ -63,7 +67,7 @@ func (f *Folding) role(id routing.EndpointID) routing.Role {
 	}
 	e := &p.Endpoints[i]
 	switch a, relays := f.Active[p.Name], f.hasOwnGateways(e); {
-	case a.NoMajority:
+	case a.Unavailable():
 		return routing.NoMajority
 	case a.Location == e.Home(), a.Location == "" && !a.Deposed.Has(e.Home()):
 	case relays:
@@ -88,7 +92,7 @@ func (f *Folding) CannotTakeOver(name routing.ProfileName, location routing.Loca
 }
 
 // MayRelease reports whether a target with manual failback can return without an operator, because
-// only profiles with singleActive use it, and none of them would fail back.
+// only profiles with singleActive use it, which never fail back by themselves.
 func (l *Live) MayRelease(target healthprobe.TargetID) (used bool) {
 	isTarget := func(id healthprobe.TargetID) bool {
 		m := l.Index.Monitor[id]
@@ -100,11 +104,7 @@ func (l *Live) MayRelease(target healthprobe.TargetID) (used bool) {
 			if l.Service.Derived[p.Name] || !slices.ContainsFunc(l.TargetsOf(id, j), isTarget) {
 				continue
 			}
-			a, home := l.Active[p.Name], p.Endpoints[j].Home()
-			if used = true; !p.SingleActive || a.Location == "" || a.NoMajority || a.Deposed.Has(home) {
-				return false
-			}
-			if v := l.ElectionView(id); v.Rank(home, a.Preferred) < v.Rank(a.Location, a.Preferred) {
+			if used = true; l.Active[p.Name].Location == "" || !l.Service.ManualFailback[p.Name] && !l.FollowsPrimary(p.Name) {
 				return false
 			}
 		}
@@ -131,27 +131,35 @@ func (g *Generation) hasOwnGateways(e *routing.Endpoint) bool {
 		slices.ContainsFunc(g.Index.Gateways[e.Home()], func(a gatewayAddr) bool { return a.Registered })
 }
 
+// expectsNodes reports whether an endpoint leads to a location for which the document lists no servers.
+func (g *Generation) expectsNodes(e *routing.Endpoint) bool {
+	return e.Target.Kind == routing.TargetLocation &&
+		!slices.ContainsFunc(g.Index.Gateways[e.Home()], func(a gatewayAddr) bool { return !a.Registered })
+}
+
 // ForcedLocation returns the location that an operator has activated for a profile, or "".
 func (f *Folding) ForcedLocation(id routing.ProfileID) routing.LocationName {
-	return f.overrides.activated[id]
+	return f.forcedAmong(f.Active, id)
+}
+
+func (f *Folding) forcedAmong(all ActiveLocations, id routing.ProfileID) routing.LocationName {
+	if a := f.overrides.activated[id]; a != all[f.Service.Plan.Profiles[id].Name].Outdated {
+		return a.Location
+	}
+	return ""
 }
 
 // ElectionView returns the input for the election of a profile's active location.
 func (l *Live) ElectionView(id routing.ProfileID) *election.View {
 	p := &l.Service.Plan.Profiles[id]
-	v := &election.View{Forced: l.ForcedLocation(id), Frozen: Frozen(l.Outcome), Delay: l.Service.FailoverDelays[p.Name]}
+	v := &election.View{Activation: l.overrides.activated[id], Frozen: Frozen(l.Outcome), Delay: l.Service.FailoverDelays[p.Name]}
 	v.ManualFailback, v.FollowsPrimary = l.Service.ManualFailback[p.Name], l.FollowsPrimary(p.Name)
-	if v.Forced != "" {
-		if by := l.Outcome.Effective[l.ActivationTarget(id)].By; by != nil {
-			v.ForcedAt, v.ForcedTerm = by.ID.Time.Wall(), uint64(by.ID.Time)
-		}
-	}
 	rank := func(e routing.Endpoint) int { return cmp.Or(e.Priority, routing.MaxPriority+1) }
 	byPriority := func(a, b routing.Endpoint) int { return cmp.Compare(rank(a), rank(b)) }
 	for _, e := range slices.SortedStableFunc(slices.Values(p.Endpoints), byPriority) {
 		if !slices.ContainsFunc(v.Candidates, func(c election.Candidate) bool { return c.Location == e.Home() }) {
 			c := l.candidate(id, e.Home())
-			c.Gateways = l.hasOwnGateways(&e)
+			c.Gateways, c.ExpectsNodes = l.hasOwnGateways(&e), l.expectsNodes(&e)
 			v.Candidates = append(v.Candidates, c)
 		}
 	}

@@ -64,7 +64,7 @@ func TestCandidatesAndAnswersOfASingleActiveProfile(t *testing.T) {
 			id := g.SingleActiveProfiles()[0]
 
 			got := l.ElectionView(id).Candidates
-			standby := election.Candidate{Location: "westeurope", Fitness: election.Fit, Gateways: own}
+			standby := election.Candidate{Location: "westeurope", Fitness: election.Fit, Gateways: own, ExpectsNodes: own}
 			if len(got) != 2 || got[0].Fitness != test.want || got[1] != standby {
 				t.Errorf("%s, own gateways %t: got %+v, want the fitness %d and %+v", name, own, got, test.want, standby)
 			}
@@ -89,7 +89,7 @@ func TestForecastFailsOverUnlessDeposed(t *testing.T) {
 			}
 			l := &Live{Folding: g.Fold(&intent.Outcome{}, statuses, nil, nil, time.Now())}
 			l.Active = ActiveLocations{"www": {Location: "westus2", Deposed: deposed}}
-			got := l.AfterFailover(g, l.Folding.Snapshot()).Chosen(g.SingleActiveProfiles()[0])
+			got := l.AfterFailover(g, l.Folding.Snapshot(), nil).Chosen(g.SingleActiveProfiles()[0])
 			if len(got) != 1 || g.Index.near[got[0]] != want {
 				t.Errorf("deposed %q, own gateways %t: got endpoints %v, want %s", deposed, own, got, want)
 			}
@@ -100,11 +100,9 @@ func TestForecastFailsOverUnlessDeposed(t *testing.T) {
 func TestReleaseNeverCausesFailback(t *testing.T) {
 	g := singleActivePlan(t, true)
 	for active, want := range map[ActiveLocation]bool{
-		{}:                       false,
-		{Location: "westus2"}:    true,
-		{Location: "westeurope"}: false,
-		{Location: "westeurope", Preferred: "westeurope"}:                     true,
-		{Location: "westeurope", Preferred: "westeurope", Deposed: "westus2"}: false,
+		{}:                    false,
+		{Location: "westus2"}: true,
+		{Location: "westeurope", Deposed: "westus2"}: true,
 	} {
 		l := &Live{Folding: g.Fold(&intent.Outcome{}, nil, nil, nil, time.Now()), Outcome: &intent.Outcome{}}
 		l.Active = ActiveLocations{"www": active}

@@ -14,6 +14,7 @@ import (
 	"meridian/configs"
 	"meridian/healthprobe"
 	"meridian/node/base/lifecycle"
+	"meridian/node/state/election"
 	"meridian/node/state/snapshot"
 	"meridian/routing"
 )
@@ -30,7 +31,7 @@ type Options struct {
 	Location routing.LocationName
 	Prober   healthprobe.Prober
 	Group    *lifecycle.Group
-	Changed  func() // called when Passing may have changed, but never by Follow; must not block
+	Changed  func() // called when Checks may have changed, but never by Follow; must not block
 }
 
 // Checker probes the URLs that apply to this node. It is safe for concurrent use.
@@ -161,17 +162,27 @@ func (c *Checker) trackPrimary(k *check, passed bool) {
 	k.isPrimary = passed || k.isPrimary && k.failure != ""
 }
 
-// Passing returns the sorted locations in which at least one URL passes.
-func (c *Checker) Passing(profile routing.ProfileName) (out []routing.LocationName) {
+// Checks returns the results of the locations that this node probes.
+func (c *Checker) Checks(profile routing.ProfileName) election.Checks {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	var primary, replica, unchecked []routing.LocationName
 	for _, k := range c.checks[profile] {
 		if time.Now().Before(k.passUntil) {
-			out = append(out, k.target.Location)
+			primary = append(primary, k.target.Location)
 		}
 	}
-	slices.Sort(out)
-	return slices.Compact(out)
+	for _, k := range c.checks[profile] {
+		if failure, _ := c.failure(profile, k.target.Location); failure != "" {
+			unchecked = append(unchecked, k.target.Location)
+		} else if !slices.Contains(primary, k.target.Location) {
+			replica = append(replica, k.target.Location)
+		}
+	}
+	return election.Checks{
+		Primary: election.LocationsOf(primary...), Replica: election.LocationsOf(replica...),
+		Unchecked: election.LocationsOf(unchecked...),
+	}
 }
 
 // Failure returns the reasons if no URL of this node's location returns 200 or 503, or else "". Replicas
@@ -179,13 +190,17 @@ func (c *Checker) Passing(profile routing.ProfileName) (out []routing.LocationNa
 func (c *Checker) Failure(profile routing.ProfileName) (text string, lasting bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	return c.failure(profile, c.opts.Location)
+}
+
+func (c *Checker) failure(profile routing.ProfileName, at routing.LocationName) (text string, lasting bool) {
 	var reasons []string
 	lasting = true
 	primarySilent := slices.ContainsFunc(c.checks[profile], func(k *check) bool {
-		return k.target.Location == c.opts.Location && k.isPrimary && k.reason() != ""
+		return k.target.Location == at && k.isPrimary && k.reason() != ""
 	})
 	for _, k := range c.checks[profile] {
-		if k.target.Location == c.opts.Location && (k.isPrimary || !primarySilent) {
+		if k.target.Location == at && (k.isPrimary || !primarySilent) {
 			reason := k.reason()
 			if reason == "" {
 				return "", false

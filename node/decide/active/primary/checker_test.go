@@ -91,7 +91,7 @@ func TestChecker(t *testing.T) {
 			}
 			time.Sleep(s.wait)
 			synctest.Wait()
-			got := strings.Trim(fmt.Sprint(c.Passing("db")), "[]")
+			got := string(c.Checks("db").Primary)
 			failure, lasting := c.Failure("db")
 			if !lasting {
 				failure = ""
@@ -140,7 +140,7 @@ func TestPassThatExpiresInASuspensionIsNoDemotion(t *testing.T) {
 	k := &check{target: healthprobe.Target{Location: "us"}, isPrimary: true, passUntil: time.Now().Add(-time.Minute)}
 	c := New(Options{Location: "us"})
 	c.checks = map[routing.ProfileName][]*check{"db": {k}}
-	if failure, lasting := c.Failure("db"); c.Passing("db") != nil || failure == "" || lasting {
+	if failure, lasting := c.Failure("db"); c.Checks("db").Primary.List() != nil || failure == "" || lasting {
 		t.Errorf("got passing %q, failure %q and lasting %t, want a brief failure", c.Passing("db"), failure, lasting)
 	}
 }
