@@ -26,7 +26,8 @@ func (r *routes) addActivation() {
 		role: api.Operator, limited: ownerOf("profile/{profile}"),
 		summary: "Activate a location for a profile with singleActive, or remove that override",
 		detail: "Any node accepts the request, even without a majority. While the override applies, automatic failover " +
-			"and the majority rule are off for the profile. Unless wait is none, the call also waits until the location " +
+			"and the majority rule are off for the profile. If the active location changes, the others are deposed, unless " +
+			"the profile has failback: auto. Unless wait is none, the call also waits until the location " +
 			"is active. The finding outOfContact warns that another location may still be active.",
 	}, func(in *profileChangeInput[api.ActivationPatch]) ordered[api.Change] {
 		s := setting{object: "profileActivation/" + in.Profile, property: "activeLocation", lease: in.Body.For}

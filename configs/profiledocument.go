@@ -56,8 +56,8 @@ type ProfileDocument struct {
 	// to move. Default: the TTL; 30s where the default TTL is 10.
 	ClientCacheTime yamldoc.Duration `json:"clientCacheTime,omitempty"`
 	// Whether only one location of a Priority profile may get requests at a time. The gateways of
-	// the others relay to it or refuse. With three or more locations, the active one needs contact
-	// with a majority of them. Default: false.
+	// the others relay to it or refuse. With nodes in three or more locations, the active one needs a
+	// majority of the voters. With two, the standby does not take over from a silent peer. Default: false.
 	SingleActive *bool `json:"singleActive,omitempty"`
 	// How long the active location of a singleActive profile must be down before the next one
 	// takes over, between 1s and 10m. A shorter restart is not a failover. Default: 10s.
@@ -184,8 +184,8 @@ type MonitorDocument struct {
 	// Default: 1.
 	Rise int `json:"rise,omitempty" rule:"min=1,max=10"`
 	// How a recovered endpoint returns to DNS answers. With auto, it returns when its
-	// probes succeed. With manual, an operator must allow it. With singleActive, it also applies to a failed
-	// location that was replaced, and manual on any endpoint takes precedence. Default: auto; for such a location, manual.
+	// probes succeed. With manual, an operator must allow it. With singleActive, manual deposes a location
+	// that was replaced, and manual on any endpoint takes precedence. Default: auto; for such a location, manual.
 	Failback string `json:"failback,omitempty" rule:"enum=auto|manual"`
 	// How to treat an endpoint whose health status is not yet known. With serve, it is
 	// included in answers, as in Azure. With wait, it is left out. Default: serve, except that an

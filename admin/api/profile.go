@@ -28,13 +28,13 @@ type Profile struct {
 // ActiveLocation is the active location of a profile with singleActive, as one node sees it.
 type ActiveLocation struct {
 	Location   string `json:"location,omitempty" doc:"Location ID. Absent while none has been chosen, or if noMajority is true" example:"westus2"`
-	NoMajority bool   `json:"noMajority,omitempty" doc:"Whether this node answers SERVFAIL for the profile, because it is out of contact with most locations"`
+	NoMajority bool   `json:"noMajority,omitempty" doc:"Whether this node answers SERVFAIL for the profile, because it lacks a majority, cannot reach a location that may be active, or does not know which has the latest data"`
 	Activated  bool   `json:"activated,omitempty" doc:"Whether an operator has activated the location, which turns off automatic failover and the majority rule"`
 	Text       string `json:"text" doc:"The same information as a sentence"`
 
 	Switching bool `json:"switching,omitempty" doc:"Whether the location gets no requests yet, because a switchover is not complete"`
 	// Deposed is a pointer so that ActiveLocation is comparable.
-	Deposed *List[string] `json:"deposed,omitempty" nullable:"false" doc:"Locations that were replaced while they were down, and get no requests until they are released"`
+	Deposed *List[string] `json:"deposed,omitempty" nullable:"false" doc:"Locations whose data may be stale, and which get no requests until they are released"`
 }
 
 // Switchover moves a profile with singleActive to another location.

@@ -38,7 +38,7 @@ func initWith(t *testing.T, flags string) (dir, out string) {
 
 func TestInitTiedToRegion(t *testing.T) {
 	longtest.Mark(t)
-	const single, noWitness = "singleActive: true", "both locations can become active"
+	const single, noWitness = "singleActive: true", "the standby does not take over"
 	for _, tt := range []struct {
 		flags     string
 		want, not []string // in the files and the output

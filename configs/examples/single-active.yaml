@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../schema/service.json
 # An active/passive service: only one location's backends get requests at a time.
-# Run a witness in a third location, so that this also holds in a partition.
+# Run a witness in a third location, so that the standby takes over automatically if a region is lost.
 name: contoso
 zone: gtm.example.com
 nameServers:

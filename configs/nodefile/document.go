@@ -131,8 +131,8 @@ type ProbeSection struct {
 	// Default: none, so failed probes always count.
 	References []string `json:"references,omitempty" rule:"items=16,env"`
 	// If true, a node that has lost contact with at least half of the locations withdraws
-	// them only while a reference responds. Use it for active/passive services. Default:
-	// false.
+	// them only while a reference responds. Use it on the standby of a Priority profile
+	// that does not have singleActive. Default: false.
 	RequireReference bool `json:"requireReference,omitempty"`
 
 	_ struct{} `removed:"limitFastProbes"`

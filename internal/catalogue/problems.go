@@ -160,22 +160,23 @@ func problems() [problemCount]Problem {
 		},
 		{
 			Code: NoActiveLocation, Severity: Critical, Kind: Health, Scope: OwnNode, FromSilence: true,
-			Advice: "This node is out of contact with most locations, or with one that may have become active during an " +
-				"outage, so it does not serve a profile with " +
-				"[`singleActive`](../dns/single-active.md#partitions). Restore the connection, or [activate a " +
+			Advice: "This node does not serve a profile with [`singleActive`](../dns/single-active.md#partitions). " +
+				"It lacks a majority, cannot reach a location that may be active, or does not know which location has the " +
+				"latest data. Restore the connection, or [activate a " +
 				"location](../operate/runbooks.md#an-activepassive-service-has-lost-its-majority). For other causes, the text " +
 				"gives the next step.",
 		},
 		{
 			Code: ActiveLocationDown, Severity: Critical, Kind: Health,
 			Advice: "The active location of a profile with `singleActive` is down or disabled, and no other " +
-				"has taken over. The text says why.",
+				"has taken over. The standbys may be deposed or unhealthy, or there is no witness to replace an " +
+				"unreachable location. The text gives the next step.",
 		},
 		{
 			Code: MajorityAtRisk, Severity: Warning, Kind: Health, Scope: OwnNode, FromSilence: true,
-			Advice: "So many locations do not reply to this node that the loss of one more would stop a profile " +
-				"with `singleActive`. Start their nodes, open the cluster ports in both directions, or forget " +
-				"nodes that are gone.",
+			Advice: "So many voters do not reply that a profile with `singleActive` cannot move, or would stop if one more " +
+				"location were lost. Start their nodes, open the cluster ports in both directions, or " +
+				"[forget nodes that are gone](../operate/runbooks.md#a-node-is-permanently-lost).",
 		},
 		{
 			Code: LocationActivated, Severity: Warning, Kind: Health,
@@ -184,19 +185,21 @@ func problems() [problemCount]Problem {
 		},
 		{
 			Code: ActivationIgnored, Severity: Warning, Kind: Health,
-			Advice: "The override from `meridian profile activate` has no effect, because the location is disabled " +
-				"or is not in the profile, or the profile no longer has `singleActive`. Remove it with " +
-				"`meridian profile activate PROFILE auto`.",
+			Advice: "The override from `meridian profile activate` has no effect. The location is disabled or is not in " +
+				"the profile, another location may have been active since, or the profile no longer has `singleActive`. " +
+				"Remove it with `meridian profile activate PROFILE auto`.",
 		},
 		{
 			Code: LocationDeposed, Severity: Warning, Kind: Health,
-			Advice: "A location was replaced while it was down, so its data may be stale. Make its database a replica " +
-				"again, and [release it](../dns/single-active.md#after-a-failover).",
+			Advice: "A location was replaced or has a second primary database, so its data may be stale. Make its " +
+				"database a replica again, and [release it](../operate/runbooks.md#moving-an-activepassive-service). " +
+				"With `primaryCheck`, the release is automatic.",
 		},
 		{
 			Code: PrimaryUnclear, Severity: Critical, Kind: Health,
 			Advice: "No location passes a profile's [`primaryCheck`](../dns/single-active.md#following-the-database), " +
-				"or several do. Check the database.",
+				"or several do. If several do, the active location keeps serving, so make the other databases its replicas. " +
+				"If none does, check the database.",
 		},
 		{
 			Code: PrimaryCheckFailing, Severity: Warning, Kind: Health, Scope: OwnNode,
@@ -209,8 +212,8 @@ func problems() [problemCount]Problem {
 		},
 		{
 			Code: NoWitness, Severity: Info, Kind: Health,
-			Advice: "With fewer than three voting locations, two can be active in a partition. Add a " +
-				"[witness](../dns/single-active.md#partitions).",
+			Advice: "With voters in only two locations, a profile with `singleActive` waits for an operator if its active " +
+				"location is lost. To make that failover automatic, add a [witness](../dns/single-active.md#partitions).",
 		},
 		{
 			Code: OwnNetworkDoubtful, Severity: Warning, Kind: Health, Scope: OwnNode,
