@@ -29,3 +29,6 @@ differs "0.1.0 0.2.0 0.3.0 0.4.0 0.5.0 0.6.0" sessions.txt sed 's/^404 /401 /'
 
 # upgrade.sh edits the file of the node alone, which becomes its next plan.
 differs "0.4.0 0.5.0 0.6.0" includes.txt sed 's/"1.2.1bd28fe17fae"/"1.3.7de9e5054c3a"/'
+
+# The profile stock left West US 2 because that was taken out of service. Such a location is now deposed too.
+differs 0.6.0 election-records.txt sed 's,"profileLocation/ledger/westus2",&\,"profileLocation/stock/westus2",'

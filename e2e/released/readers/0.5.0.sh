@@ -83,8 +83,11 @@ active_location() {
 # Both locations are down, so only the saved result of the election keeps the second one active.
 elected_location() { active_location ledger > "$1/elected-location.txt"; }
 
+# A restored cluster keeps the override but ignores it, because the profile may have moved since the backup.
 activation() {
-  ask westus2-1 status --query "problems[?code=='location_activated'].subject" | jq -c . > "$1/activation.txt"
+  local code=location_activated
+  [ -z "${restored:-}" ] || code=activation_ignored
+  ask westus2-1 status --query "problems[?code=='$code'].subject" | jq -c . > "$1/activation.txt"
   [ "${restored:-}" ] && return # the restored node has no gateway in West Europe
   { active_location billing
     curl -s -m 30 -o /dev/null -w '%{http_code} %header{x-region}\n' -H 'Host: billing.gtm.test' \
