@@ -2,10 +2,14 @@ package gateway
 
 import (
 	"context"
+	"io"
+	"net"
+	"net/http"
 	"time"
 
 	"meridian/gateway/disposition"
 	"meridian/gateway/record"
+	"meridian/gateway/tunnel"
 )
 
 // Activity says whether this gateway may serve a profile of which only one location is active. Its
@@ -21,6 +25,10 @@ type Activity interface {
 	// the request ends, and says whether it was cancelled, so that the backend may still work on it. Until
 	// then, abort is called if it keeps the next location waiting.
 	Enter(abort func()) (leave func(cancelled bool), ok bool)
+	// Fence returns nil if open connections are aborted before another location can become active. Otherwise
+	// its result must be called before a client's data is forwarded. That waits while this gateway may have been
+	// replaced, and fails if it has.
+	Fence() func() error
 }
 
 // WithActivity returns the route of a request for a host, given which location is active.
@@ -79,7 +87,37 @@ type admission struct {
 	// ctx is for Options.Local, and ends when the request is aborted.
 	ctx   context.Context //nolint:containedctx // an admission lives no longer than its request
 	leave func()
+	fence func() error // see Activity.Fence
 }
+
+// apply returns the request to pass to Options.Local.
+func (a *admission) apply(r *http.Request) *http.Request {
+	if r = r.WithContext(a.ctx); a.fence != nil && r.Body != nil && r.Body != http.NoBody {
+		r.Body = fencedBody{r.Body, a.fence}
+	}
+	return r
+}
+
+type fencedBody struct {
+	io.ReadCloser
+	fence func() error
+}
+
+func (b fencedBody) Read(p []byte) (int, error) {
+	n, err := b.ReadCloser.Read(p)
+	if replaced := b.fence(); replaced != nil {
+		return 0, replaced
+	}
+	return n, err
+}
+
+type fencedConn struct {
+	net.Conn
+	fence func() error
+}
+
+func (c fencedConn) Read(p []byte) (int, error) { return fencedBody{c.Conn, c.fence}.Read(p) }
+func (c fencedConn) CloseWrite() error          { return tunnel.CloseWrite(c.Conn) }
 
 // enter sets x.admission, unless the gateway has stopped being active.
 func (x *exchange) enter() bool {
@@ -92,7 +130,7 @@ func (x *exchange) enter() bool {
 		cancel()
 		return false
 	}
-	x.admission = &admission{ctx, func() { leave(ctx.Err() != nil); cancel() }}
+	x.admission = &admission{ctx, func() { leave(ctx.Err() != nil); cancel() }, x.route.Activity.Fence()}
 	x.g.NoteServed()
 	return true
 }

@@ -22,6 +22,7 @@ const (
 type scriptedActivity struct {
 	script []disposition.Facts
 	peer   string
+	fence  func() error
 	waits  atomic.Int32
 	abort  atomic.Pointer[func()]
 }
@@ -44,6 +45,8 @@ func (a *scriptedActivity) Enter(abort func()) (leave func(bool), ok bool) {
 	a.abort.Store(&abort)
 	return func(bool) {}, true
 }
+
+func (a *scriptedActivity) Fence() func() error { return a.fence }
 
 // repeats responds with a prefix and the request's body.
 func repeats(prefix string) http.Handler {
@@ -90,6 +93,18 @@ func TestRequestsFollowTheActiveLocation(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestFenceStopsARequestBody(t *testing.T) {
+	for _, replaced := range []error{nil, io.ErrClosedPipe} {
+		a := &scriptedActivity{script: []disposition.Facts{disposition.Active}, fence: func() error { return replaced }}
+		g := start(t, Options{Local: backend(t, repeats("")), Router: routeFunc(here), ActivityOf: a.of})
+		url := "http://" + g.Addrs()[0].String()
+		req, _ := http.NewRequestWithContext(t.Context(), http.MethodPost, url, strings.NewReader("body"))
+		if _, got := do(t, h1(t), req); (got == "body") != (replaced == nil) {
+			t.Errorf("with the fence's result %v: got %q", replaced, got)
+		}
 	}
 }
 

@@ -164,7 +164,7 @@ func (t localTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 		return nil, record.ErrRelayed
 	}
 	if x.admission != nil {
-		r = r.WithContext(x.admission.ctx)
+		r = x.admission.apply(r)
 	}
 	rec.Client.Addr = x.arrival.Client
 	switch {

@@ -37,12 +37,18 @@ func (x *exchange) switchProtocols(next nextHop, res *http.Response) {
 		x.w.failed = true
 		return
 	}
+	if a := x.admission; a != nil && a.fence != nil {
+		client = fencedConn{client, a.fence}
+	}
 	x.stopAwaiting()
 	result := x.g.tunnels.Run(x.r.Context(), tunnel.Options{
 		Client: client, Backend: backend, WebSocket: protocol == headers.WebSocket, HalfOpen: x.g.opts.Limits.Stall,
 		Evicted: func() string {
 			if x.access != nil && !x.access.Allowed() {
 				return string(ReasonRevoked)
+			}
+			if x.route.Activity == nil && x.g.opts.ActivityOf != nil && x.g.opts.ActivityOf(x.arrival.Host) != nil {
+				return string(ReasonNoActive) // its profile has got singleActive, so it must be admitted like a new one
 			}
 			return ""
 		},

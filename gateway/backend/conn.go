@@ -52,6 +52,10 @@ type Conn struct {
 
 	// OnClose is called once when the connection is closed. It must be set before the connection is used.
 	OnClose func()
+	// Unwanted has the effect of Expel while it returns true. It may be nil.
+	Unwanted func() bool
+	// Fence must succeed before each write, unless it is nil. It may block.
+	Fence func() error
 }
 
 // Expel makes Evicted return EvictedStandby. It is safe for concurrent use.
@@ -59,7 +63,7 @@ func (c *Conn) Expel() { c.expelled.Store(true) }
 
 // Evicted is like that of an attachment, but also follows Expel.
 func (c *Conn) Evicted(now time.Time) string {
-	if c.expelled.Load() {
+	if c.expelled.Load() || c.Unwanted != nil && c.Unwanted() {
 		return EvictedStandby
 	}
 	return c.attachment.Evicted(now)

@@ -54,3 +54,29 @@ func TestConnectionWaitsForTheActiveLocation(t *testing.T) {
 	}
 	hold(w, "later")
 }
+
+func TestFenceStopsAnOpenConnection(t *testing.T) {
+	var replaced atomic.Bool
+	fence := func() error {
+		if replaced.Load() {
+			return l4.ErrInactive
+		}
+		return nil
+	}
+	w := start(t, map[string]string{"echo": echo(t)}, func(o *l4.Options) {
+		dial := o.Dial
+		o.Dial = func(ctx context.Context, target string, client backend.Client) (*backend.Conn, error) {
+			c, err := dial(ctx, target, client)
+			if err == nil {
+				c.Fence = fence
+			}
+			return c, err
+		}
+	}, l4.Listener{Name: "db", Target: "echo"})
+	c := hold(w, "db")
+	replaced.Store(true)
+	_, _ = c.Write([]byte("INSERT"))
+	if n, err := c.Read(make([]byte, 1)); err == nil {
+		t.Errorf("got %d bytes from the backend, want a reset", n)
+	}
+}

@@ -208,16 +208,18 @@ func (c *connection) relay(why disposition.Reason, fallbacks []string) (net.Conn
 // over the connection, transfer returns true immediately, and the loop calls finish
 // later.
 func (c *connection) transfer() (inLoop bool) {
+	var fence func() error
 	upstream := c.upstream
 	if backendConn, ok := upstream.(*backend.Conn); ok {
-		upstream = backendConn.Conn
+		upstream, fence = backendConn.Conn, backendConn.Fence
 	}
 	// Proxy.Relayed must block until the connection ends, and an event loop must not block.
-	if !c.relayedIn() && c.proxy.loops.add(c, upstream) {
+	if !c.relayedIn() && fence == nil && c.proxy.loops.add(c, upstream) {
 		return true
 	}
 	up := copier{from: c.client, to: upstream, copied: &c.received, onReadError: ReasonClientReset, onWriteError: ReasonBackendReset, buffers: &c.proxy.buffers}
 	down := copier{from: upstream, to: c.client, copied: &c.sent, onReadError: ReasonBackendReset, onWriteError: ReasonClientReset, buffers: &c.proxy.buffers}
+	up.fence = fence
 	var back sync.WaitGroup
 	back.Go(func() { c.run(&down) })
 	c.run(&up)

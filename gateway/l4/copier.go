@@ -7,13 +7,15 @@ import (
 	"net"
 	"sync/atomic"
 
+	"meridian/gateway/backend"
 	"meridian/internal/bufpool"
 )
 
 // copier copies one direction of a connection that no event loop handles, because it
-// uses TLS or is relayed.
+// uses TLS, is relayed or has a fence.
 type copier struct {
 	from, to     net.Conn
+	fence        func() error // see backend.Conn
 	copied       *atomic.Int64
 	onReadError  Reason // abort reason if a read fails
 	onWriteError Reason
@@ -33,6 +35,11 @@ func (c *copier) copy() (Reason, error) {
 	for buffer := small; ; {
 		n, err := c.from.Read(buffer)
 		if n > 0 {
+			if c.fence != nil {
+				if err := c.fence(); err != nil {
+					return backend.EvictedStandby, err
+				}
+			}
 			if _, err := c.to.Write(buffer[:n]); err != nil {
 				return c.onWriteError, err
 			}

@@ -2,6 +2,7 @@ package active
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"sync"
@@ -33,6 +34,7 @@ type gate struct {
 	abortAt     time.Time     // when open requests are aborted, unless the gate is open
 	cancelledAt time.Time     // when a request last ended before its backend had finished
 	abortedAt   time.Time     // when the gate last began to abort requests, which is late if the process was suspended
+	unleased    bool          // see election.Result
 	apart       bool          // see election.Result
 	doubted     bool          // a request waits for checked
 	checkedAt   time.Time     // see checked
@@ -125,6 +127,42 @@ func (g *gate) Enter(abort func()) (leave func(cancelled bool), ok bool) {
 	return func(cancelled bool) { g.leave(t, cancelled) }, true
 }
 
+func (g *gate) Fence() func() error {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if !g.unleased {
+		return nil
+	}
+	return g.fence
+}
+
+// fence treats data on an open connection like a new request, except that it passes while the gate drains.
+func (g *gate) fence() error {
+	for since := time.Now(); ; {
+		g.mu.Lock()
+		now := time.Now()
+		passes := !g.unleased || now.Before(g.abortAt) && !g.doubts(now)
+		aborted := !g.abortedAt.Before(g.abortAt)
+		if passes {
+			g.admitted = now
+		}
+		g.mu.Unlock()
+		if passes {
+			return nil
+		}
+		if aborted || !g.Wait(context.Background(), since) {
+			return errors.New("another location may be active")
+		}
+	}
+}
+
+// liftFence lets open connections continue, because the profile no longer has singleActive.
+func (g *gate) liftFence() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.unleased, g.apart = false, false
+}
+
 func (g *gate) leave(t *ticket, cancelled bool) {
 	t.end(false)
 	g.mu.Lock()
@@ -158,11 +196,11 @@ type gateState struct {
 func (g *gate) set(now time.Time, r *election.Result, serving []gateway.Peer, delay time.Duration) (s gateState) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.apart = r.Apart
+	g.unleased, g.apart = r.Unleased, r.Apart
 	wasOpen := now.Before(g.openUntil)
 	if s.open = now.Before(r.OpenUntil); s.open {
 		g.abortAt = r.OpenUntil.Add(election.LeaseGrace)
-	} else if drained := now.Add(election.DrainTime); drained.Before(g.abortAt) {
+	} else if drained := now.Add(drainTime(r)); drained.Before(g.abortAt) {
 		g.abortAt = drained
 	}
 	if s.open != wasOpen || !slices.Equal(serving, g.serving) {
@@ -188,6 +226,14 @@ func (g *gate) drain(now time.Time) (busy bool, overdue []*ticket) {
 	working := len(g.tickets) > 0 || now.Sub(g.cancelledAt) < election.AbortTime
 	stopping := now.Sub(g.abortAt) < election.AbortTime || now.Sub(g.abortedAt) < election.AbortTime
 	return working && stopping, overdue
+}
+
+// drainTime returns how long open requests may continue at a closed gate.
+func drainTime(r *election.Result) time.Duration {
+	if r.Replaced {
+		return 0
+	}
+	return election.DrainTime
 }
 
 // holdTime returns how long requests wait for a gateway that serves them.

@@ -92,3 +92,41 @@ func TestGateHoldsRequestsOnlyBriefly(t *testing.T) {
 		}
 	})
 }
+
+func TestGateChecksForASuccessorAfterAPause(t *testing.T) {
+	for _, replaced := range []bool{false, true} {
+		clocktest.Bubble(t, func(t *testing.T) {
+			g := newGate(func() {})
+			g.set(time.Now(), &election.Result{OpenUntil: time.Now().Add(time.Hour), Unleased: true}, nil, 0)
+			g.Enter(func() {})
+			fence := g.Fence()
+			time.Sleep(time.Minute)
+			g.set(time.Now(), &election.Result{OpenUntil: time.Now().Add(time.Hour), Unleased: true, Apart: true}, nil, 0)
+			if _, admitted := g.Enter(nil); admitted || !g.isDoubted() {
+				t.Errorf("got admitted %t and doubted %t, want a check first", admitted, g.isDoubted())
+			}
+			start := time.Now()
+			time.AfterFunc(time.Second, func() {
+				if replaced {
+					g.set(time.Now(), &election.Result{Unleased: true, Replaced: true}, nil, 0)
+				}
+				g.checked()
+			})
+			if err := fence(); (err != nil) != replaced || time.Since(start) != time.Second {
+				t.Errorf("replaced %t: got %v after %v", replaced, err, time.Since(start))
+			}
+		})
+	}
+}
+
+func TestFenceEndsWithSingleActive(t *testing.T) {
+	g := newGate(func() {})
+	g.set(time.Now(), &election.Result{Unleased: true}, nil, 0)
+	fence := g.Fence()
+	if fence() == nil {
+		t.Error("as a standby: got no error, want one")
+	}
+	if g.liftFence(); fence() != nil {
+		t.Error("without singleActive: got an error, want none")
+	}
+}

@@ -56,7 +56,13 @@ func (s *Service) step(record func(*election.Election, time.Time)) outcome {
 // stepElection returns the requests to abort.
 func (s *Service) stepElection(in *stepInput) (overdue []*ticket) {
 	if s.viewsOf == nil || in.live.Number > s.viewsOf.Number {
+		before := s.views
 		s.viewsOf, s.views = in.live, viewsOf(in.live)
+		for name := range before {
+			if s.views[name] == nil {
+				s.gate(name).liftFence()
+			}
+		}
 	}
 	in.Views, in.Replica = s.views, s.replica.Replica()
 	in.Checks, in.Admitted = map[routing.ProfileName]election.Checks{}, map[routing.ProfileName]time.Time{}

@@ -285,7 +285,8 @@ func (m *standbyModel) checkUse(region int, what string) {
 		m.violate("no stale writes: region %d got %s", region, what)
 	case !r.mayBeActive:
 		m.violate("no harm: region %d got %s, although region %d has not failed", region, what, m.active)
-	case m.setup.primaryCheck && m.setup.Gateways && m.activated == world.Nowhere && time.Since(r.primaryAt) > standbyPromotion:
+	case m.setup.primaryCheck && m.setup.Gateways && m.activated == world.Nowhere && !r.isPrimary &&
+		time.Since(r.primaryAt) > standbyPromotion:
 		m.violate("no stale writes: region %d is not the primary, but got %s", region, what)
 	}
 }

@@ -144,7 +144,11 @@ func (ed *Edge) dialBackend(ctx context.Context, target string, client backend.C
 	client.Restriction = ed.opts.Router.Restrict(host, client.Addr.Addr(), client.Via)
 	activity := ed.gateway.WithActivity(gateway.Route{}, host).Activity
 	if activity == nil {
-		return t.Dial(ctx, client)
+		c, err := t.Dial(ctx, client)
+		if err == nil { // if its profile gets singleActive, it must be admitted like a new one
+			c.Unwanted = func() bool { return ed.gateway.WithActivity(gateway.Route{}, host).Activity != nil }
+		}
+		return c, err
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -162,7 +166,7 @@ func (ed *Edge) dialBackend(ctx context.Context, target string, client backend.C
 		leave(false)
 		return nil, err
 	}
-	c.OnClose = func() { leave(false) }
+	c.OnClose, c.Fence = func() { leave(false) }, activity.Fence()
 	if opened.Store(c); ctx.Err() != nil {
 		c.Expel()
 	}

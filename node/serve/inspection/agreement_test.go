@@ -82,6 +82,7 @@ func (a siteActivity) Facts() (disposition.Facts, []gateway.Peer) {
 }
 
 func (siteActivity) Wait(context.Context, time.Time) bool     { return false }
+func (siteActivity) Fence() func() error                      { return nil }
 func (siteActivity) Enter(func()) (leave func(bool), ok bool) { return func(bool) {}, true }
 
 func (s *site) Alternatives(string, netip.Addr, disposition.Reason, record.CanServe) []gateway.Peer {

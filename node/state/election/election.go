@@ -27,7 +27,8 @@ type Election struct {
 	members, replaced []Member
 	replica           Replica
 	leaving           bool
-	lone              bool      // it knows only its own location, and fewer nodes than expected
+	incomplete        bool      // it knows fewer nodes than expected
+	lone              bool      // those are also all in its own location
 	settled           bool      // see Settled
 	byMajority        bool      // of state
 	majorityAt        time.Time // when this node last got a lease after having none
@@ -96,7 +97,8 @@ func (e *Election) Step(in *Input) map[routing.ProfileName]Result {
 	suspended := in.Now.Sub(e.now) > stopTime
 	e.now, e.replica, e.leaving = in.Now, in.Replica, in.Leaving
 	e.setMembers(in.Members)
-	e.lone = len(e.members) < in.ExpectedNodes && !e.anyMember(func(m Member) bool { return m.Location != e.self.Location })
+	e.incomplete = len(e.members) < in.ExpectedNodes
+	e.lone = e.incomplete && !e.anyMember(func(m Member) bool { return m.Location != e.self.Location })
 	e.advanceTo(in.Replica.State)
 	if r := &in.Replica; r.State.Group == e.state.Group && e.state.Index >= r.ReadIndex {
 		e.leaseUntil = latest(e.leaseUntil, r.LeaseUntil)

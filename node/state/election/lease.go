@@ -93,10 +93,20 @@ func (e *Election) unfenced(p *profile) []string {
 	})
 }
 
-// unstoppable lists the gateways that a move would have to wait for indefinitely.
-func (e *Election) unstoppable(p *profile) []string {
-	if c := p.view.candidate(p.effective.Location); p.effective.Fenced || c.Location != "" && !c.Gateways {
+// unstoppable lists the silent nodes that a move would have to wait for indefinitely. With two locations that
+// includes all nodes of a silent one, even if the other has most of the voters.
+func (e *Election) unstoppable(p *profile) (names []string) {
+	at := p.effective.Location
+	if e.now.Sub(e.lastHeard(at)) >= Lease && !e.byMajority && e.state.locations().Has(at) {
+		for _, m := range e.members {
+			if m.Location == at {
+				names = append(names, m.Name)
+			}
+		}
+		return names
+	}
+	if c := p.view.candidate(at); p.effective.Fenced || c.Location != "" && !c.Gateways {
 		return nil
 	}
-	return e.blockers(func(g *peer) bool { return g.member.Location == p.effective.Location && !e.present(g.member.ID) })
+	return e.blockers(func(g *peer) bool { return g.member.Location == at && !e.present(g.member.ID) })
 }

@@ -12,6 +12,8 @@ import (
 const (
 	// preferredVoters is the size of the group if there are enough nodes. It has more only if there are more locations.
 	preferredVoters = 5
+	// joinTime is how long a new node waits for the other nodes that its node file names. One may have been restored.
+	joinTime = 10 * time.Second
 	// replaceTime is how long a voter must be out of contact before another node takes its place.
 	replaceTime = 20 * time.Second
 )
@@ -64,7 +66,8 @@ func (e *Election) isFounder() bool {
 // mayFoundFirst reports whether enough locations are in contact to know that there is no group. A node that was
 // rebuilt must not take the nodes that it can reach for the whole cluster.
 func (e *Election) mayFoundFirst() bool {
-	return !e.lone && e.unfounded() == ""
+	joining := e.incomplete && e.now.Sub(e.started) < joinTime
+	return !e.lone && !joining && e.unfounded() == ""
 }
 
 // unfounded lists the locations that the first group waits for.

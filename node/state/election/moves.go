@@ -54,15 +54,17 @@ func (e *Election) nextRecord(p *profile) Record {
 func (e *Election) advanceFailover(p *profile, r Record) Record {
 	v, best := p.view, e.bestOther(p)
 	cause := e.reasonToMove(p, best)
+	// A gateway that has reported that it is idle stays so, even if it falls silent.
+	moves := cause != "" && (e.unstoppable(p) == nil || r.Closed != 0 && e.undrained(p) == nil)
 	// The lease of a silent location runs out during the failover delay.
 	mayFail := r.Fenced && !v.Frozen && best.Fitness > Failed && v.HasGatewaysIn(r.Location) && e.isSilent(r.Location)
 	switch {
-	case cause != "" && e.undrained(p) == nil:
+	case moves && e.undrained(p) == nil:
 		if v.ManualFailback {
 			r.Deposed = r.Deposed.with(r.Location)
 		}
 		return e.moved(p, r, best.Location, cause)
-	case cause != "" && e.unstoppable(p) == nil, mayFail:
+	case moves, mayFail:
 		return r.closed()
 	}
 	if top := v.top(); v.ManualFailback && r.Location != "" && (r.holds(v) || top == r.Location || r.Deposed.Has(top)) {

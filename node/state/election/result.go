@@ -41,8 +41,10 @@ type Result struct {
 
 	// OpenUntil is the time until which this node's gateway may admit requests.
 	OpenUntil time.Time
-	// Apart is true if the gateway serves without a lease while another location is out of contact.
-	Apart bool
+	// Unleased is true if the gateway needs no lease, and Apart if another location is also out of contact.
+	Unleased, Apart bool
+	// Replaced is true if this node's location is deposed, so that its open requests would be stale writes.
+	Replaced bool
 	// Serving lists the other gateways that serve the profile.
 	Serving []NodeID
 
@@ -70,7 +72,7 @@ func (e *Election) result(p *profile) Result {
 		Location: cmp.Or(p.Activated, r.Switchover.To, r.Location), Previous: r.Previous, Cause: r.Cause, Since: p.since,
 		Switchover: r.Switchover, Holds: r.holds(v), Activated: p.Activated != "",
 		OpenUntil: e.openUntil(p), Serving: e.serving(p),
-		Apart: p.Unleased && e.isApart(p, Lease), Awaited: p.awaited, Unstoppable: e.unstoppable(p),
+		Unleased: p.Unleased, Apart: p.Unleased && e.isApart(p, Lease), Awaited: p.awaited, Unstoppable: e.unstoppable(p),
 		Suspect: active.Fitness == Failed || active.Confirmed || !e.ready(p, r.Location) || r.Switchover.To != "",
 	}
 	if out.Open = r.Closed == 0 && out.Location == r.Location; out.Location != r.Location {
@@ -82,6 +84,7 @@ func (e *Election) result(p *profile) Result {
 		out.Cause, out.Switchover = CauseForced, Switchover{}
 	}
 	out.Deposed = r.deposed(v).without(out.Location)
+	out.Replaced = out.Deposed.Has(e.self.Location)
 	if out.Obstacle = e.obstacle(p, active); out.Obstacle == Undecided {
 		out.Rivals = p.Claim.Locations
 	}
