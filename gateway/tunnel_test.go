@@ -80,6 +80,23 @@ func TestWebSocketsSurviveGenerations(t *testing.T) {
 	}
 }
 
+func TestWebSocketEndsWhenItsProfileGetsSingleActive(t *testing.T) {
+	var single atomic.Bool
+	activityOf := func(string) Activity { return map[bool]Activity{true: &scriptedActivity{}}[single.Load()] }
+	addr := start(t, Options{Router: routeFunc(here), Local: backend(t, echoSocket("")), ActivityOf: activityOf}).Addrs()[0].String()
+	ws, err := websocket.Dial("ws://"+addr+"/chat", "", "http://"+addr)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer ws.Close()
+	exchangeText(t, ws, "before", "before")
+	single.Store(true)
+	_ = ws.SetDeadline(time.Now().Add(20 * time.Second))
+	if err := websocket.Message.Receive(ws, new(string)); !errors.Is(err, io.EOF) {
+		t.Errorf("got %v, want a Close", err)
+	}
+}
+
 func exchangeText(t *testing.T, ws *websocket.Conn, text, want string) {
 	t.Helper()
 	var got string

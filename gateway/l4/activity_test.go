@@ -5,8 +5,10 @@ import (
 	"errors"
 	"net"
 	"net/netip"
+	"os"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"meridian/gateway/backend"
 	"meridian/gateway/disposition"
@@ -78,5 +80,25 @@ func TestFenceStopsAnOpenConnection(t *testing.T) {
 	_, _ = c.Write([]byte("INSERT"))
 	if n, err := c.Read(make([]byte, 1)); err == nil {
 		t.Errorf("got %d bytes from the backend, want a reset", n)
+	}
+}
+
+func TestUnwantedConnectionIsClosed(t *testing.T) {
+	var unwanted atomic.Bool
+	w := start(t, map[string]string{"echo": echo(t)}, func(o *l4.Options) {
+		dial := o.Dial
+		o.Dial = func(ctx context.Context, target string, client backend.Client) (*backend.Conn, error) {
+			c, err := dial(ctx, target, client)
+			if err == nil {
+				c.Unwanted = unwanted.Load
+			}
+			return c, err
+		}
+	}, l4.Listener{Name: "db", Target: "echo"})
+	c := hold(w, "db")
+	unwanted.Store(true)
+	_ = c.SetDeadline(time.Now().Add(20 * time.Second))
+	if _, err := c.Read(make([]byte, 1)); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
+		t.Errorf("got %v, want the end of the connection", err)
 	}
 }

@@ -198,7 +198,8 @@ func (g *gate) set(now time.Time, r *election.Result, serving []gateway.Peer, de
 	defer g.mu.Unlock()
 	g.unleased, g.apart = r.Unleased, r.Apart
 	wasOpen := now.Before(g.openUntil)
-	if s.open = now.Before(r.OpenUntil); s.open {
+	s.open = now.Before(r.OpenUntil)
+	if s.open {
 		g.abortAt = r.OpenUntil.Add(election.LeaseGrace)
 	} else if drained := now.Add(drainTime(r)); drained.Before(g.abortAt) {
 		g.abortAt = drained
@@ -206,7 +207,8 @@ func (g *gate) set(now time.Time, r *election.Result, serving []gateway.Peer, de
 	if s.open != wasOpen || !slices.Equal(serving, g.serving) {
 		g.notify()
 	}
-	if g.openUntil, g.serving, g.holdTime = r.OpenUntil, serving, holdTime(now, r, delay); s.open || len(serving) > 0 {
+	g.openUntil, g.serving, g.holdTime = r.OpenUntil, serving, holdTime(now, r, delay)
+	if s.open || len(serving) > 0 {
 		g.gapSince = time.Time{}
 	}
 	if s.busy = s.open; !s.open {
@@ -230,7 +232,7 @@ func (g *gate) drain(now time.Time) (busy bool, overdue []*ticket) {
 
 // drainTime returns how long open requests may continue at a closed gate.
 func drainTime(r *election.Result) time.Duration {
-	if r.Replaced {
+	if r.DeposedHere {
 		return 0
 	}
 	return election.DrainTime

@@ -108,7 +108,7 @@ func TestGateChecksForASuccessorAfterAPause(t *testing.T) {
 			start := time.Now()
 			time.AfterFunc(time.Second, func() {
 				if replaced {
-					g.set(time.Now(), &election.Result{Unleased: true, Replaced: true}, nil, 0)
+					g.set(time.Now(), &election.Result{Unleased: true, DeposedHere: true}, nil, 0)
 				}
 				g.checked()
 			})

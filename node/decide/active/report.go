@@ -136,7 +136,7 @@ func takeoverAdvice(name routing.ProfileName, r *election.Result, v *election.Vi
 	switch {
 	case standby == "LOCATION":
 		return "The other locations are deposed or disabled, so repair " + string(r.Location)
-	case v.FollowsPrimary && !r.Activated:
+	case v.FollowsPrimary && !r.Activated && !r.NeedsOperator:
 		return fmt.Sprintf("If it really is lost, stop its database, and promote the one in %s", standby)
 	}
 	return fmt.Sprintf("If it really is lost, make sure that it is stopped, promote the database in %s, and run: "+
@@ -145,11 +145,11 @@ func takeoverAdvice(name routing.ProfileName, r *election.Result, v *election.Vi
 
 // forgetAdvice returns a sentence about rebuilt voters that no majority can admit, or "".
 func (o *outcome) forgetAdvice() string {
-	if o.quorum.Replaced == nil {
+	if o.quorum.Rebuilt == nil {
 		return ""
 	}
 	return fmt.Sprintf(". The rebuilt node %s has no vote yet. If its old machine is gone, run: meridian nodes forget %[1]s",
-		o.quorum.Replaced[0])
+		o.quorum.Rebuilt[0])
 }
 
 func (s *Service) primaryProblems(name routing.ProfileName, r *election.Result) (out []api.Problem) {
@@ -231,7 +231,7 @@ func (o *outcome) voterProblems(name routing.ProfileName, v *election.View) (out
 	r, add, silent := o.results[name], problems.Collect(&out), configs.Listed(o.quorum.Unresponsive.List())
 	switch {
 	case r.Activated, r.Overdue:
-	case o.quorum.Replaced != nil && !time.Now().Before(o.leaseUntil):
+	case o.quorum.Rebuilt != nil && !time.Now().Before(o.leaseUntil):
 		add(catalogue.MajorityAtRisk, subjectOf(name), "%s cannot move, because too few voters are left%s", name, o.forgetAdvice())
 	case r.Unstoppable != nil && !v.FollowsPrimary && len(r.Serving) > 0:
 		add(catalogue.MajorityAtRisk, subjectOf(name), "%s cannot move while its gateway %s is out of contact, because "+

@@ -45,13 +45,13 @@ func (e *Election) NextActivation(name routing.ProfileName, location routing.Loc
 	if uncommitted := p.Claim != p.Record.Claim && !p.Claim.ByDatabase; uncommitted && p.effective.Location == location {
 		a.Generation = p.Claim.Generation
 	}
-	if p.Activated == location {
-		a.Generation = p.view.Activation.Generation
-	}
 	for _, c := range p.view.Candidates {
 		if !e.anyMember(func(m Member) bool { return m.Location == c.Location && e.heardWithin(m.ID, minSilence) }) {
 			a.Without = a.Without.with(c.Location)
 		}
+	}
+	if before := p.view.Activation.Generation; p.Activated == location && (a.Without == "" || before > p.Record.Claim.Generation) {
+		a.Generation = before
 	}
 	return a
 }

@@ -55,7 +55,8 @@ func (e *Election) peer(id NodeID) *peer {
 // Receive records the status with which another node has called.
 func (e *Election) Receive(now time.Time, from NodeID, s *Status) {
 	p := e.peer(from)
-	if p.heard = now; !s.Started.Equal(p.status.Started) || s.Sequence > p.status.Sequence {
+	p.heard = now
+	if !s.Started.Equal(p.status.Started) || s.Sequence > p.status.Sequence {
 		p.status = *s
 		e.adopt(s)
 	}
@@ -64,11 +65,13 @@ func (e *Election) Receive(now time.Time, from NodeID, s *Status) {
 // Called records the result of a call, whose reply has no status if it has failed.
 func (e *Election) Called(to NodeID, sent, now time.Time, r Reply) {
 	p := e.peer(to)
-	if p.called = true; r.Status == nil {
+	p.called = true
+	if r.Status == nil {
 		return
 	}
 	e.Receive(now, to, r.Status)
-	if p.replied = sent; r.Lease > 0 && r.Status.Group == e.state.Group {
+	p.replied = sent
+	if r.Lease > 0 && r.Status.Group == e.state.Group {
 		e.leaseUntil = latest(e.leaseUntil, sent.Add(min(r.Lease, Lease)))
 	}
 }
@@ -87,7 +90,8 @@ func (e *Election) setMembers(all []Member) {
 	}
 	for _, m := range e.members {
 		p := e.peer(m.ID)
-		if p.member, p.listed = m, e.now; m.Alive || e.heardByAny(m.ID) {
+		p.member, p.listed = m, e.now
+		if m.Alive || e.heardByAny(m.ID) {
 			p.running = e.now
 		}
 	}

@@ -103,7 +103,8 @@ func (e *Election) Step(in *Input) map[routing.ProfileName]Result {
 	if r := &in.Replica; r.State.Group == e.state.Group && e.state.Index >= r.ReadIndex {
 		e.leaseUntil = latest(e.leaseUntil, r.LeaseUntil)
 	}
-	if e.byMajority = e.state.byMajority(); !e.leased() {
+	e.byMajority = e.state.byMajority()
+	if !e.leased() {
 		e.majorityAt = e.now
 	}
 	e.distrustBackup(in.Views)
@@ -127,6 +128,9 @@ func (e *Election) stepProfile(p *profile, admitted time.Time) {
 	e.trackRequests(p, admitted)
 	e.trackCurrent(p)
 	e.trackFailure(p)
+	if p.view.FollowsPrimary {
+		e.readChecks(p)
+	}
 	if p.Activated != "" {
 		e.claimActivation(p)
 	} else if p.view.FollowsPrimary {

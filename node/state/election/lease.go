@@ -22,17 +22,22 @@ const (
 // openUntil returns the time until which this node's gateway may admit requests.
 func (e *Election) openUntil(p *profile) time.Time {
 	r := p.effective
-	switch {
-	case !e.self.Gateway, !e.settled, !p.Current, r.Location != e.self.Location, r.Closed != 0:
-	case p.Activated == r.Location:
-		return e.now.Add(Lease)
-	case p.Activated != "", !e.state.exists(), p.view.FollowsPrimary && !e.mayServeAsPrimary(p):
-	case !e.byMajority:
-		return e.now.Add(Lease)
-	case p.Claim == p.Record.Claim, p.Claim.ByDatabase, p.Busy: // see mayCommitClaim
-		return e.leaseUntil
+	if !e.self.Gateway || !e.settled || !p.Current || r.Location != e.self.Location || r.Closed != 0 {
+		return time.Time{}
 	}
-	return time.Time{}
+	if p.Activated == r.Location {
+		return e.now.Add(Lease)
+	}
+	if p.Activated != "" || !e.state.exists() || p.view.FollowsPrimary && !e.mayServeAsPrimary(p) {
+		return time.Time{}
+	}
+	if !e.byMajority {
+		return e.now.Add(Lease)
+	}
+	if mayBeContested := p.Claim != p.Record.Claim && !p.Claim.ByDatabase; mayBeContested && !p.Busy { // see mayCommitClaim
+		return time.Time{}
+	}
+	return e.leaseUntil
 }
 
 // trackCurrent sets p.Current and p.awaited.
@@ -42,7 +47,8 @@ func (e *Election) openUntil(p *profile) time.Time {
 func (e *Election) trackCurrent(p *profile) {
 	keeps := !e.byMajority || p.effective.Location == e.self.Location || e.now.Sub(e.leaseUntil) < maxRestart
 	vouched := func(m Member) bool { return e.responds(m.ID) && e.profileAt(m.ID, p).Current }
-	if p.Current, p.awaited = keeps && (p.Current || e.anyMember(vouched)), ""; p.Current {
+	p.Current, p.awaited = keeps && (p.Current || e.anyMember(vouched)), ""
+	if p.Current {
 		return
 	}
 	if isNew := p.effective == (Record{}); !isNew || !e.state.exists() {
@@ -54,6 +60,10 @@ func (e *Election) trackCurrent(p *profile) {
 // missingLocations lists the other locations of a profile that could have been activated, and have not been heard.
 func (e *Election) missingLocations(p *profile) (missing Locations) {
 	voting, activated := e.state.locations(), p.Activated != ""
+	var stopped Locations // the operator's word holds until a majority has returned
+	if a := p.view.Activation; activated && a.Generation > p.Record.Claim.Generation {
+		stopped = a.Without
+	}
 	for _, c := range p.view.Candidates {
 		isThere := func(m Member) bool { return m.Location == c.Location }
 		knows := func(m Member) bool { // a node that was rebuilt does not
@@ -61,7 +71,7 @@ func (e *Election) missingLocations(p *profile) (missing Locations) {
 			return isThere(m) && remembers && (e.responds(m.ID) || activated && m.Alive)
 		}
 		expected := e.anyMember(isThere) || c.ExpectsNodes && c.Fitness != Disabled && !e.state.exists()
-		excused := c.Location == e.self.Location || activated && p.view.Activation.Without.Has(c.Location)
+		excused := c.Location == e.self.Location || stopped.Has(c.Location)
 		if expected && !excused && !e.anyMember(knows) {
 			missing = missing.with(c.Location)
 		}

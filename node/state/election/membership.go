@@ -32,7 +32,7 @@ type Membership struct {
 
 // Membership follows a Step.
 func (e *Election) Membership() (m Membership) {
-	if len(e.profiles) == 0 || !e.peer(e.self.ID).member.MayVote {
+	if len(e.profiles) == 0 || !e.peer(e.self.ID).member.MayVote && !e.state.votes(e.self.ID) {
 		e.viableAt = e.now
 		return m
 	}
@@ -45,11 +45,21 @@ func (e *Election) Membership() (m Membership) {
 	case e.leads():
 		m.Voters, m.Successor = e.wantedVoters(), e.successor()
 	case !e.state.exists() && e.mayFoundFirst() && e.isFounder():
-		m.Found = &State{Group: Group{Generation: 1}, Records: e.state.Records}
+		m.Found = &State{Group: Group{Generation: 1}, Records: e.firstRecords()}
 	case e.now.Sub(e.viableAt) >= Lease && e.isFounder():
 		m.Found = e.replacement()
 	}
 	return m
+}
+
+// firstRecords returns the known records with their claims, which include those of a restored node.
+func (e *Election) firstRecords() Records {
+	records := Records{}
+	maps.Copy(records, e.state.Records)
+	for name, c := range e.claims {
+		records[name] = records[name].withClaim(c.merge(records[name].Claim))
+	}
+	return records
 }
 
 // isFounder reports whether this node has the lowest ID among those that could found a group, and no running
@@ -213,8 +223,8 @@ type Quorum struct {
 	ByMajority bool      // there are at least three
 	// Unresponsive lists the locations none of whose voters has replied for longer than a restart takes.
 	Unresponsive Locations
-	// Replaced lists the names of the voters whose place another node has taken.
-	Replaced []string
+	// Rebuilt lists the names of the voters whose place another node has taken.
+	Rebuilt []string
 }
 
 // Quorum follows a Step.
@@ -224,7 +234,7 @@ func (e *Election) Quorum() Quorum {
 	q.Unresponsive = q.Locations.without(e.self.Location)
 	for _, v := range e.state.Voters {
 		if i := slices.IndexFunc(e.replaced, func(m Member) bool { return m.ID == v.Node }); i >= 0 {
-			q.Replaced = append(q.Replaced, e.replaced[i].Name)
+			q.Rebuilt = append(q.Rebuilt, e.replaced[i].Name)
 		}
 		if e.now.Sub(latest(e.peer(v.Node).replied, e.started)) < unresponsiveTime {
 			q.Unresponsive = q.Unresponsive.without(v.Location)

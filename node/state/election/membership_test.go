@@ -61,3 +61,17 @@ func TestAGroupThatWasFoundedApartMakesADisagreementUndecided(t *testing.T) {
 		}
 	}
 }
+
+func TestARestoredFounderDistrustsItsBackup(t *testing.T) {
+	now := time.Unix(1e9, 0)
+	backup := Saved{State: State{Records: Records{"www": {Version: 1, Location: "a"}, "removed": {Version: 1, Location: "a"}}}}
+	self := Member{ID: "a1", Location: "a", MayVote: true}
+	e := New(self, now, backup.FromBackup())
+	e.Step(&Input{Now: now, Members: []Member{self}, Views: map[routing.ProfileName]*View{"www": {}, "new": {}}})
+	first := e.Membership().Found
+	for _, name := range []routing.ProfileName{"www", "removed", "new"} {
+		if first == nil || !first.Records[name].undecided() {
+			t.Errorf("got %+v, want %s undecided", first, name)
+		}
+	}
+}

@@ -54,7 +54,6 @@ func (e *Election) readChecks(p *profile) {
 
 // followPrimary takes the place of the leader's moves for a profile with primaryCheck. Any node may act.
 func (e *Election) followPrimary(p *profile) {
-	e.readChecks(p)
 	// Nodes that see different results must not outbid each other without a pause.
 	if !e.settled || !e.state.exists() || e.byMajority && !e.leased() || e.now.Sub(p.claimedSince) < time.Second {
 		return
@@ -107,7 +106,8 @@ func (e *Election) nextPrimary(p *profile) routing.LocationName {
 		}
 	}
 	unreachable := p.view.HasGatewaysIn(r.Location) && !e.inContact(r.Location)
-	if d.primaries.Has(r.Location) || unreachable && e.now.Sub(d.silentAt) < stopTime {
+	mayServe := e.now.Sub(d.silentAt) < stopTime || e.byMajority && !r.Fenced
+	if d.primaries.Has(r.Location) || unreachable && mayServe {
 		return ""
 	}
 	return to

@@ -43,8 +43,8 @@ type Result struct {
 	OpenUntil time.Time
 	// Unleased is true if the gateway needs no lease, and Apart if another location is also out of contact.
 	Unleased, Apart bool
-	// Replaced is true if this node's location is deposed, so that its open requests would be stale writes.
-	Replaced bool
+	// DeposedHere is true if this node's location is deposed, so that its open requests would be stale writes.
+	DeposedHere bool
 	// Serving lists the other gateways that serve the profile.
 	Serving []NodeID
 
@@ -53,6 +53,8 @@ type Result struct {
 	Rivals   Locations // with Undecided, those that have been active at the same time
 	// Unstoppable lists the silent gateways of Location that keep the profile from moving.
 	Unstoppable []string
+	// NeedsOperator is true if not even a primaryCheck can replace Location while it is out of contact.
+	NeedsOperator bool
 	// Overdue is true if Location is disabled, or has been down for longer than a failover takes.
 	Overdue bool
 	// Suspect is true if Location has failed or is not ready, so that probes are urgent.
@@ -72,7 +74,7 @@ func (e *Election) result(p *profile) Result {
 		Location: cmp.Or(p.Activated, r.Switchover.To, r.Location), Previous: r.Previous, Cause: r.Cause, Since: p.since,
 		Switchover: r.Switchover, Holds: r.holds(v), Activated: p.Activated != "",
 		OpenUntil: e.openUntil(p), Serving: e.serving(p),
-		Unleased: p.Unleased, Apart: p.Unleased && e.isApart(p, Lease), Awaited: p.awaited, Unstoppable: e.unstoppable(p),
+		Unleased: p.Unleased, Apart: p.Unleased && e.isApart(p, Lease), Awaited: p.awaited, Unstoppable: e.unstoppable(p), NeedsOperator: e.byMajority && !r.Fenced,
 		Suspect: active.Fitness == Failed || active.Confirmed || !e.ready(p, r.Location) || r.Switchover.To != "",
 	}
 	if out.Open = r.Closed == 0 && out.Location == r.Location; out.Location != r.Location {
@@ -84,7 +86,7 @@ func (e *Election) result(p *profile) Result {
 		out.Cause, out.Switchover = CauseForced, Switchover{}
 	}
 	out.Deposed = r.deposed(v).without(out.Location)
-	out.Replaced = out.Deposed.Has(e.self.Location)
+	out.DeposedHere = out.Deposed.Has(e.self.Location)
 	if out.Obstacle = e.obstacle(p, active); out.Obstacle == Undecided {
 		out.Rivals = p.Claim.Locations
 	}

@@ -39,9 +39,11 @@ func (e *Election) distrustBackup(views map[routing.ProfileName]*View) {
 		return
 	}
 	e.unverified = false
+	for name, r := range e.state.Records {
+		e.claims[name] = Claim{Generation: e.claims[name].merge(r.Claim).Generation + 1}
+	}
 	for name, v := range views {
-		known := e.claims[name].merge(e.state.Records[name].Claim)
-		e.claims[name] = Claim{Generation: max(known.Generation, v.Activation.Generation) + 1}
+		e.claims[name] = Claim{Generation: max(e.claims[name].Generation, v.Activation.Generation) + 1}
 	}
 }
 

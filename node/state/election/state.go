@@ -52,7 +52,7 @@ func (p *Position) continues(earlier *Position) bool {
 	case 1:
 		return p.Group.From >= earlier.Index
 	}
-	return true
+	return true // a node that was stopped for that long must not halt the service
 }
 
 func (p *Position) exists() bool { return p.Group != Group{} }
@@ -89,8 +89,13 @@ func (s State) Apply(changes Records) State {
 
 // WithVoters returns the State after a change of the voters.
 func (s State) WithVoters(voters []Voter) State {
-	if s.Voters = voters; s.byMajority() {
-		return s
+	s.Voters = voters
+	unfenced := Records{}
+	for name, r := range s.Records {
+		if r.Fenced && !s.byMajority() {
+			r.Fenced = false
+			unfenced[name] = r
+		}
 	}
-	return s.Apply(s.Records) // this clears Fenced
+	return s.Apply(unfenced)
 }

@@ -63,7 +63,7 @@ func TestExclusion(t *testing.T) {
 		{failedOver, "eastus", "eastus2", true},
 		{failedOver, "westus", "westus2", true},
 		{failedOver, "first", "new", false},
-		{failedOver, "singleActive: true", "", false},
+		{failedOver, "singleActive: true", "", true},
 	} {
 		before := *nodetest.Live(t, withServers).Folding
 		var overrides []intent.Held

@@ -40,8 +40,8 @@ func Check(before *snapshot.Live, g *snapshot.Generation, overrides []intent.Hel
 	if len(next.Outcome.Effective)+len(before.Active) > 0 {
 		if lost := before.WithOverrides(before.FoldInput(overrides)).LostExclusions(next, before.Active); lost != nil {
 			add(catalogue.CheckExclusion, "the plan uses %s. Such state does not follow a server to another name or "+
-				"location, so clients can reach a server that was taken out of service. Keep the name, or apply the "+
-				"plan with --bypass exclusion and repeat the override", configs.Listed(lost))
+				"location, or to a profile without singleActive, so clients can reach a server that was taken out of service. "+
+				"Undo that edit, or apply the plan with --bypass exclusion and repeat the override", configs.Listed(lost))
 		}
 	}
 	if names := emptied(before, g, after); len(names) > 0 {

@@ -100,7 +100,8 @@ func (w *serverWalk) inLocation(u serverUse, name routing.LocationName) serverUs
 		u = w.with(u, ObjectOf("", name), intent.DisableGateway)
 		u = w.with(u, ObjectOf(u.service, name), intent.DisableLocation)
 	}
-	if a := w.active[u.service]; a.Deposed.Has(name) {
+	id, _ := w.live.Structure.ProfileID(u.service)
+	if a := w.active[u.service]; a.Deposed.Has(name) && w.live.Service.Plan.Profiles[id].SingleActive {
 		u.states[1] = "the deposed mark of " + string(name)
 	} else if name != "" && a.Location == name {
 		u.states[2] = "the active role of " + string(name)

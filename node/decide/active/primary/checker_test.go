@@ -2,7 +2,6 @@ package primary
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"strings"
 	"sync"
@@ -140,7 +139,7 @@ func TestPassThatExpiresInASuspensionIsNoDemotion(t *testing.T) {
 	k := &check{target: healthprobe.Target{Location: "us"}, isPrimary: true, passUntil: time.Now().Add(-time.Minute)}
 	c := New(Options{Location: "us"})
 	c.checks = map[routing.ProfileName][]*check{"db": {k}}
-	if failure, lasting := c.Failure("db"); c.Checks("db").Primary.List() != nil || failure == "" || lasting {
-		t.Errorf("got passing %q, failure %q and lasting %t, want a brief failure", c.Passing("db"), failure, lasting)
+	if failure, lasting := c.Failure("db"); c.Checks("db").Primary != "" || failure == "" || lasting {
+		t.Errorf("got passing %q, failure %q and lasting %t, want a brief failure", c.Checks("db").Primary, failure, lasting)
 	}
 }
