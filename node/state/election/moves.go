@@ -188,6 +188,7 @@ func (e *Election) bestOther(p *profile) (best Candidate) {
 
 func (e *Election) fitnessToTakeOver(p *profile, c Candidate) Fitness {
 	r := p.effective
+	hasBackends := func(s *Status) bool { return s.Profiles[p.name].Ready }
 	switch first := r.Location == ""; {
 	case c.Location == r.Location, r.deposed(p.view).Has(c.Location):
 		return Disabled
@@ -195,6 +196,8 @@ func (e *Election) fitnessToTakeOver(p *profile, c Candidate) Fitness {
 		return min(c.Fitness, Failed)
 	case first && c.Fitness == Unchecked: // the first probes must not decide the order
 		return Fit
+	case first && (c.Confirmed || c.Fitness == Held) && e.anyGateway(c.Location, hasBackends):
+		return Fit // gateways fail the profile's probes while they wait for the group
 	}
 	return c.Fitness
 }
