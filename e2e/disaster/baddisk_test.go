@@ -37,20 +37,20 @@ func (tr *activeTrial) restartBeforeReturn(t *testing.T, survivors []*node, rest
 	tr.wantNoFailback(t, 0)
 }
 
-// failOverWithoutSaving does the same with disks on which the reserved space cannot be used. A restart would
-// lose the failover, so the standby opens only once the disks have room.
+// failOverWithoutSaving does the same with disks on which the reserved space cannot be used. The voters cannot
+// commit the failover, so the standby opens only once the disks have room.
 func failOverWithoutSaving(t *testing.T, tr *activeTrial) {
 	survivors := []*node{tr.regions[1].nodes[0], tr.regions[2].nodes[0]}
 	tr.fillDisks(t, survivors)
 	for _, n := range survivors {
 		// As on a copy-on-write file system, the file cannot be overwritten in place.
-		hosttest.Run(t, "find", tr.dirOf(n)+"/lib", "-name", "active.*", "-execdir", "ln", "{}", "{}-snapshot", ";")
+		hosttest.Run(t, "find", tr.dirOf(n)+"/lib", "-name", "active-*", "-execdir", "ln", "{}", "{}-snapshot", ";")
 	}
 	restore := powerCut().inject(t, tr.cluster, tr.regions[0])
 	tr.wantStandby(t, 1, takeoverTime)
 	for _, n := range survivors {
 		status, err := n.admin(t).Status(t.Context())
-		explains := func(p api.Problem) bool { return strings.Contains(p.Text, "cannot save") }
+		explains := func(p api.Problem) bool { return p.Subject == "profile/www" && strings.Contains(p.Text, "disks") }
 		if !slices.ContainsFunc(status.Problems, explains) {
 			t.Errorf("%s: got %+v, %v, want the reason for the wait", n.address, status.Problems, err)
 		}
@@ -62,8 +62,9 @@ func failOverWithoutSaving(t *testing.T, tr *activeTrial) {
 	tr.restartBeforeReturn(t, survivors, restore)
 }
 
-// refuseMovesWithHungDisks freezes every node's file system just after a successful dry run.
-func refuseMovesWithHungDisks(t *testing.T, tr *activeTrial) {
+// postponeMovesWithHungDisks freezes every node's file system just after a successful dry run. The active region must
+// keep serving. A switchover is refused, and a disable moves the service once the disks work again.
+func postponeMovesWithHungDisks(t *testing.T, tr *activeTrial) {
 	nodes := append(tr.gateways(), tr.regions[2].nodes[0])
 	tr.moveData(t, nodes, func(dir string) { hosttest.MountOwnDisk(t, dir) })
 	admin, from, to := nodes[0].admin(t), tr.regions[0].name, tr.regions[1].name
@@ -82,20 +83,21 @@ func refuseMovesWithHungDisks(t *testing.T, tr *activeTrial) {
 		defer thaw()
 		thaws = append(thaws, thaw)
 	}
-	_, disableErr := admin.PatchLocation(t.Context(), from, api.LocationPatch{DisableGateway: new(true)}, terms)
-	_, activateErr := admin.PatchActivation(t.Context(), "www", api.ActivationPatch{Location: &to}, terms)
-	for _, err := range []error{disableErr, activateErr, switchover(terms)} {
-		if err == nil || !strings.Contains(err.Error(), "disks") {
-			t.Errorf("got %v, want a refusal because of the disks", err)
-		}
+	if err := switchover(terms); err == nil || !strings.Contains(err.Error(), "disks") {
+		t.Errorf("switchover: got %v, want a refusal because of the disks", err)
+	}
+	change, err := admin.PatchLocation(t.Context(), from, api.LocationPatch{DisableGateway: new(true)}, terms)
+	if err != nil || change.Durable != 0 {
+		t.Errorf("disable: got %+v, %v, want it to be accepted, but saved on no node", change, err)
+	}
+	if got := tr.order(); len(got) != 1 {
+		t.Errorf("got the order %v while no move can be saved, want [0]", got)
 	}
 	for _, thaw := range thaws {
 		thaw()
 	}
-	if err := switchover(terms); err != nil {
-		t.Errorf("after the repair: %v", err)
-	}
 	tr.awaitActive(t, 1, takeoverTime)
+	tr.awaitProblem(t, true, "location_deposed") // the refused switchover would have left a standby
 	tr.wantNoFailures(t, tr.endedRequests(t, start))
 }
 

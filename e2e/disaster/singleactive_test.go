@@ -35,6 +35,10 @@ const (
 	failbackTime = 15 * time.Second
 	// takeoverTime is longer than a majority needs to replace a location whose application is down.
 	takeoverTime = 25 * time.Second
+	// failoverLimit is the default failoverDelay, plus the time to open the standby and to notice that.
+	failoverLimit = 12 * time.Second
+	// moveTime is longer than a move between two working regions takes.
+	moveTime = 8 * time.Second
 )
 
 // activeRow is a situation for a profile with singleActive. Clients use every gateway, whatever DNS says.
@@ -49,6 +53,7 @@ func activeRows() []activeRow {
 		name: "single-active", nodes: []int{1, 1}, singleActive: true, witness: true, roundTrip: 80 * time.Millisecond,
 	}
 	pair := setup{name: "single-active-pair", nodes: []int{2, 1}, singleActive: true, witness: true}
+	unwitnessed := setup{name: "single-active-no-witness", nodes: []int{1, 1}, singleActive: true}
 	return append(databaseRows(), []activeRow{
 		{row{setup: witnessed, name: "failback"}, func(t *testing.T, tr *activeTrial) {
 			repair := applicationKilled().inject(t, tr.cluster, tr.regions[0])
@@ -57,6 +62,7 @@ func activeRows() []activeRow {
 			start := time.Now()
 			tr.wantNoFailback(t, 0)
 			tr.releaseDeposed(t, 0)
+			tr.wantStandby(t, 0, moveTime)
 			tr.switchover(t, 0)
 			tr.awaitActive(t, 0, 5*time.Second)
 			tr.wantNoFailures(t, tr.endedRequests(t, start))
@@ -79,20 +85,50 @@ func activeRows() []activeRow {
 		}, []int{0, 1, 0}},
 		{row{setup: pair, name: "failover"}, func(t *testing.T, tr *activeTrial) {
 			dark().inject(t, tr.cluster, tr.regions[0])
-			tr.awaitActive(t, 1, 20*time.Second)
+			tr.awaitActive(t, 1, failoverLimit)
 		}, []int{0, 1}},
+		{row{setup: unwitnessed, name: "dark"}, activateWithoutWitness, []int{0, 1}},
 		{row{setup: witnessed, name: "full-disks"}, failOverWithFullDisks, []int{0, 1}},
 		{row{setup: witnessed, name: "unsaved-failover"}, failOverWithoutSaving, []int{0, 1}},
-		{row{setup: witnessed, name: "hung-disks"}, refuseMovesWithHungDisks, []int{0, 1}},
+		{row{setup: witnessed, name: "hung-disks"}, postponeMovesWithHungDisks, []int{0, 1}},
 		{row{setup: witnessed, name: "planned-switch"}, func(t *testing.T, tr *activeTrial) {
 			start := time.Now()
 			enable := disabled().inject(t, tr.cluster, tr.regions[0])
 			tr.awaitActive(t, 1, 10*time.Second)
 			enable()
-			tr.awaitActive(t, 0, 10*time.Second)
+			tr.wantStandby(t, 0, moveTime)
+			tr.awaitProblem(t, true, "location_deposed")
+			tr.releaseDeposed(t, 0)
+			tr.switchover(t, 0)
+			tr.awaitActive(t, 0, 5*time.Second)
 			tr.wantNoFailures(t, tr.endedRequests(t, start))
 		}, []int{0, 1, 0}},
 	}...)
+}
+
+// activateWithoutWitness loses the active one of two regions. The standby must wait for the command that status
+// prints. The lost region keeps running with its connections open, and must accept no write when it returns.
+func activateWithoutWitness(t *testing.T, tr *activeTrial) {
+	standby := tr.regions[1].nodes[0]
+	reconnect := dark().inject(t, tr.cluster, tr.regions[0])
+	tr.wantStandby(t, 1, failoverLimit+3*time.Second)
+	status, err := standby.admin(t).Status(t.Context())
+	var command []string
+	for _, p := range status.Problems {
+		if _, args, found := strings.Cut(p.Text, "run: meridian "); found && p.Code == "no_active_location" {
+			command = strings.Fields(args)
+		}
+	}
+	if command == nil {
+		t.Fatalf("got %+v, %v, want no_active_location with a command", status.Problems, err)
+	}
+	t.Log(standby.run(t, command...))
+	tr.awaitActive(t, 1, 5*time.Second)
+	reconnect()
+	tr.awaitServed(t, tr.gateways(), time.Now())
+	tr.awaitProblem(t, true, "location_deposed")
+	standby.run(t, "profile", "activate", "www", "auto")
+	tr.wantStandby(t, 0, moveTime)
 }
 
 // activeTrial is an activeRow that is running.
@@ -180,7 +216,8 @@ func (tr *activeTrial) wantStandby(t *testing.T, region int, duration time.Durat
 	before := tr.order()
 	<-time.After(duration)
 	if after := tr.order(); slices.Contains(after[len(before)-1:], region) {
-		t.Fatalf("the standby %s got requests; the order of the regions is %v", tr.regions[region].name, after)
+		t.Fatalf("the standby %s got requests; the order of the regions is %v:%s",
+			tr.regions[region].name, after, tr.describeRuns())
 	}
 }
 
@@ -206,12 +243,11 @@ func (tr *activeTrial) awaitProblem(t *testing.T, want bool, codes ...string) {
 	}
 }
 
-// releaseDeposed makes a deposed region a standby again, which must not move the service.
+// releaseDeposed makes a deposed region a standby again.
 func (tr *activeTrial) releaseDeposed(t *testing.T, region int) {
 	t.Helper()
 	t.Log(tr.nodes[0].run(t, "profile", "release", "www", tr.regions[region].name))
 	tr.awaitProblem(t, false, "location_deposed")
-	tr.wantStandby(t, region, 8*time.Second)
 }
 
 func (tr *activeTrial) switchover(t *testing.T, region int, flags ...string) {
