@@ -96,6 +96,7 @@ type upgradeNode struct {
 	address    netip.Addr
 	backend    netip.AddrPort
 	binary     string
+	witness    bool
 	restarting atomic.Bool
 	served     atomic.Int64 // requests that succeeded at its gateway
 }
@@ -132,24 +133,24 @@ func startReleasedCluster(t *testing.T, released string, noEdition bool) *upgrad
 	u.awaitAnswer(t, "blog", u.europe.address)
 	u.awaitAnswer(t, "shop", u.nodes[0].address)
 	u.awaitAnswer(t, "ledger", u.nodes[0].backend.Addr())
-	hosttest.Eventually(t, time.Minute, "switching over", func() (bool, string) {
-		out, err := hosttest.Attempt(t, u.command(u.europe, "profile", "switchover", "ledger", "westeurope")...)
-		return err == nil, out
-	})
+	u.switchOverToEurope(t, "ledger")
 	u.awaitAnswer(t, "ledger", u.europe.backend.Addr())
 	return u
+}
+
+func (u *upgradeCluster) switchOverToEurope(t *testing.T, profile string) {
+	hosttest.Eventually(t, time.Minute, "switching over", func() (bool, string) {
+		out, err := hosttest.Attempt(t, u.command(u.europe, "profile", "switchover", profile, "westeurope")...)
+		return err == nil, out
+	})
 }
 
 // startBackend starts a server that checks the Host header, also that of probes. Without an edition, the previous
 // release sends the backend's own address.
 func (n *upgradeNode) startBackend(t *testing.T, wantOwnHost bool) {
-	listener, err := net.Listen("tcp", n.backend.String())
-	if err != nil {
-		t.Fatal(err)
-	}
 	europe := fmt.Sprintf("meridian-%.6x", sha256.Sum256([]byte("westeurope/westeurope-1"))) // its gateway's pseudonym
 	var reported sync.Once
-	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	n.serveBackend(t, func(w http.ResponseWriter, r *http.Request) {
 		if isOwn := r.Host == n.backend.String(); isOwn != wantOwnHost {
 			reported.Do(func() {
 				t.Errorf("%s: got Host %q for %s, want the backend's address: %t", n.location, r.Host, r.URL, wantOwnHost)
@@ -159,32 +160,53 @@ func (n *upgradeNode) startBackend(t *testing.T, wantOwnHost bool) {
 		if r.URL.Path == brokenPath && strings.Contains(passed, europe) {
 			w.WriteHeader(http.StatusInternalServerError)
 		}
-	})}
+	})
+}
+
+func (n *upgradeNode) serveBackend(t *testing.T, handler http.HandlerFunc) {
+	listener, err := net.Listen("tcp", n.backend.String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	server := &http.Server{Handler: handler}
 	var serving sync.WaitGroup
 	serving.Go(func() { server.Serve(listener) })
 	t.Cleanup(func() { server.Close(); serving.Wait() })
 }
 
+// name is the one that init gives the node and its files.
+func (n *upgradeNode) name() string {
+	if n.witness {
+		return n.location + "-witness"
+	}
+	return n.location + "-1"
+}
+
 func (u *upgradeCluster) start(t *testing.T, n *upgradeNode) {
-	n.Process = hosttest.Start(t, nil, n.binary, "serve", "-c", u.dir+"/"+n.location+"-1.yaml")
+	n.Process = hosttest.Start(t, nil, n.binary, "serve", "-c", u.dir+"/"+n.name()+".yaml")
 }
 
 // command returns a command line for a node, with the binary that the node runs.
 func (u *upgradeCluster) command(n *upgradeNode, args ...string) []string {
-	return append([]string{n.binary, "--server", "unix://" + u.dir + "/" + n.location + "-1.sock"}, args...)
+	return append([]string{n.binary, "--server", "unix://" + u.dir + "/" + n.name() + ".sock"}, args...)
 }
 
 func (u *upgradeCluster) upgrade(t *testing.T, n *upgradeNode) {
-	t.Logf("%s: upgrading %s", time.Now().Format(time.StampMilli), n.location)
 	n.restarting.Store(true)
+	u.replaceBinary(t, n)
+	u.awaitAnswer(t, "blog", u.europe.address)
+	n.restarting.Store(false)
+}
+
+// replaceBinary stops a node, and starts it with this build.
+func (u *upgradeCluster) replaceBinary(t *testing.T, n *upgradeNode) {
+	t.Logf("%s: upgrading %s", time.Now().Format(time.StampMilli), n.location)
 	n.Signal(t, syscall.SIGTERM)
 	hosttest.Eventually(t, time.Minute, "stopping "+n.location, func() (bool, string) {
 		return !n.Alive(), hosttest.Tail(n.Log.String())
 	})
 	n.binary = "meridian"
 	u.start(t, n)
-	u.awaitAnswer(t, "blog", u.europe.address)
-	n.restarting.Store(false)
 }
 
 // changePlan adds a record through each node.
@@ -293,12 +315,16 @@ type upgradeClient struct {
 	expires        time.Time
 }
 
-// resolve tries each name server, as a resolver does.
-func (c *upgradeClient) resolve() (err error) {
+// refresh tries each name server, as a resolver does, if the cached answer has expired.
+func (c *upgradeClient) refresh() (err error) {
+	if time.Now().Before(c.expires) {
+		return nil
+	}
 	for _, n := range c.nodes {
 		var got netip.Addr
-		c.expires = time.Now().Add(localTTL)
+		asked := time.Now()
 		if got, err = n.resolve("www", c.subnet); err == nil {
+			c.expires = asked.Add(localTTL)
 			c.gateway = c.nodes[slices.IndexFunc(c.nodes, func(n *upgradeNode) bool { return n.address == got })]
 			return nil
 		}
@@ -307,30 +333,33 @@ func (c *upgradeClient) resolve() (err error) {
 }
 
 func (c *upgradeClient) request(ctx context.Context) error {
-	if time.Now().After(c.expires) {
-		if err := c.resolve(); err != nil {
-			return err
-		}
+	if err := c.refresh(); err != nil {
+		return err
 	}
+	return c.gateway.request(ctx, c.http, c.method)
+}
+
+// request sends a request to the node's gateway.
+func (n *upgradeNode) request(ctx context.Context, client *http.Client, method string) error {
 	var body io.Reader
-	if c.method == http.MethodPost {
+	if method == http.MethodPost {
 		body = strings.NewReader("an order")
 	}
-	url := "http://" + netip.AddrPortFrom(c.gateway.address, 8080).String() + "/orders"
-	request, err := http.NewRequestWithContext(ctx, c.method, url, body)
+	url := "http://" + netip.AddrPortFrom(n.address, 8080).String() + "/orders"
+	request, err := http.NewRequestWithContext(ctx, method, url, body)
 	if err != nil {
 		return err
 	}
 	request.Host = "www.gtm.test"
-	response, err := c.http.Do(request)
+	response, err := client.Do(request)
 	if err != nil {
 		return err
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
 		return fmt.Errorf("%s at %s: got %s, reason %q, want 200",
-			c.method, c.gateway.location, response.Status, response.Header.Get("Meridian-Reason"))
+			method, n.location, response.Status, response.Header.Get("Meridian-Reason"))
 	}
-	c.gateway.served.Add(1)
+	n.served.Add(1)
 	return nil
 }
