@@ -240,7 +240,9 @@ func drainTime(r *election.Result) time.Duration {
 
 // holdTime returns how long requests wait for a gateway that serves them.
 func holdTime(now time.Time, r *election.Result, delay time.Duration) time.Duration {
-	if (r.Cause == election.CauseSwitchover || r.Switchover.To != "") && now.Sub(r.Since) < election.PauseTime+holdMargin {
+	// A switchover that a primaryCheck completes has CausePrimary. Its requests are still waiting then.
+	paused := r.Switchover.To != "" || r.Cause == election.CauseSwitchover || r.Cause == election.CausePrimary
+	if paused && now.Sub(r.Since) < election.PauseTime+holdMargin {
 		return max(delay+holdMargin, election.PauseTime)
 	}
 	return delay + holdMargin

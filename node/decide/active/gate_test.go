@@ -67,6 +67,18 @@ func TestGateStaysBusyAfterALateAbort(t *testing.T) {
 	})
 }
 
+func TestGateKeepsHoldingWhenAPrimaryCheckEndsASwitchover(t *testing.T) {
+	clocktest.Bubble(t, func(t *testing.T) {
+		g, start := newGate(func() {}), time.Now()
+		g.set(start, &election.Result{Since: start, Switchover: election.Switchover{To: "b"}}, nil, 0)
+		time.Sleep(election.PauseTime - time.Second)
+		g.set(time.Now(), &election.Result{Since: start, Cause: election.CausePrimary}, nil, 0)
+		if !g.Wait(t.Context(), start) {
+			t.Error("a request failed within the pause, just before the next location opened")
+		}
+	})
+}
+
 func TestGateHoldsRequestsOnlyBriefly(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
 		const delay = 10 * time.Second
