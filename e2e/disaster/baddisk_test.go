@@ -86,6 +86,10 @@ func postponeMovesWithHungDisks(t *testing.T, tr *activeTrial) {
 	if err := switchover(terms); err == nil || !strings.Contains(err.Error(), "disks") {
 		t.Errorf("switchover: got %v, want a refusal because of the disks", err)
 	}
+	_, err := admin.PatchActivation(t.Context(), "www", api.ActivationPatch{Location: &to}, terms)
+	if err == nil || !strings.Contains(err.Error(), "disk") {
+		t.Errorf("activation: got %v, want a refusal because of the disk", err)
+	}
 	change, err := admin.PatchLocation(t.Context(), from, api.LocationPatch{DisableGateway: new(true)}, terms)
 	if err != nil || change.Durable != 0 {
 		t.Errorf("disable: got %+v, %v, want it to be accepted, but saved on no node", change, err)

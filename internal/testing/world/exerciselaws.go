@@ -149,6 +149,7 @@ func (j *exerciseJudge) healthyOperationSucceeds() {
 	switch r := j.record; {
 	case j.Operation == Disable && r.Warned:
 		j.report(Truth, "disabling a location of a healthy world gave a warning")
+	case j.SingleActive && j.Regions == 2 && !r.Warned: // a real loss needs an operator, which survivesLoss checks
 	case j.Operation != Disable && (r.Warned || !r.Met):
 		j.report(Drills, "the drill of a healthy world was refused or not met (refused %t, met %t)", r.Warned, r.Met)
 	}

@@ -15,6 +15,8 @@ import (
 type Batch struct {
 	Drafts []cluster.Draft
 	Bypass []string // safety checks to skip; see catalogue.CheckStored
+	// SaveFirst is true if the records must be on this node's disk before they apply, even if other nodes are alive.
+	SaveFirst bool
 
 	// Change describes the batch to operators. If it is nil, nobody waits for the other
 	// nodes, and they get the records by gossip alone.
@@ -61,7 +63,8 @@ func (t *AnyTable) add(b Batch) (messages [][]byte, err error) {
 	if err != nil {
 		return nil, refusal(err)
 	}
-	if t.saver != nil && t.MustStore(b.Bypass) {
+	saveFirst := b.SaveFirst && !slices.Contains(b.Bypass, catalogue.CheckStored)
+	if t.saver != nil && (saveFirst || t.MustStore(b.Bypass)) {
 		t.staged.Store(p)
 		defer func() {
 			t.staged.Store(nil)
@@ -100,6 +103,6 @@ func (t *AnyTable) MustStore(bypass []string) bool {
 // NotStored returns the error for a change that must be stored but could not be
 // written.
 func NotStored(err error) error {
-	return api.Errorf(api.Unavailable, "the change was not applied because this node cannot write it to disk and no other node is reachable, so a restart would lose it (%v). "+
+	return api.Errorf(api.Unavailable, "the change was not applied because this node cannot write it to disk, so a restart could lose it (%v). "+
 		"Free up space in node.dataDir, or repair its disk. To apply an override or a promotion anyway, use --bypass %s and give a reason", err, catalogue.CheckStored)
 }

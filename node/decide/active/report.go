@@ -109,6 +109,10 @@ func (o *outcome) describeObstacle(name routing.ProfileName, r *election.Result,
 	case r.Obstacle == election.Undecided:
 		return fmt.Sprintf("%s is not served, because it may have moved before the cluster was restored or lost its "+
 			"voters. %sFind the database with the latest data, and %s", name, last, activate)
+	case r.Obstacle == election.Awaiting && last == "" && o.quorum.Locations == "":
+		return fmt.Sprintf("%s is not served here until there is contact with %s, because this node cannot tell whether "+
+			"the cluster is new. Start the other nodes. If no other location can be serving, %s",
+			name, cmp.Or(configs.Listed(r.Awaited.List()), "another node"), activate)
 	case r.Obstacle == election.Awaiting:
 		return fmt.Sprintf("%s is not served here until there is contact with %s, which may have become active in the "+
 			"meantime. %sIf the other nodes really are lost or were rebuilt, %s",

@@ -44,6 +44,7 @@ type Options struct {
 	// Backends returns the state of a profile's backends at this node's gateway.
 	Backends      func(routing.ProfileName) pipeline.Readiness
 	PrimaryProber healthprobe.Prober // runs the primaryCheck of endpoints
+	IsPrimary     func() bool
 	Leaving       func() bool
 	Join          []string // the addresses in cluster.join
 	// Recheck probes the active locations of some profiles ahead of their schedule.

@@ -105,6 +105,9 @@ func (s *Service) commit(ctx context.Context, name routing.ProfileName, change e
 	var proposedAt time.Time
 	for range backoff.Polls(ctx.Done(), pollInterval) {
 		next, same, err := s.prepare(name, change)
+		if errors.Is(err, election.ErrPending) {
+			continue
+		}
 		if isNew := next.Version != proposed.Version; err != nil || same && isNew && !proposedAt.IsZero() {
 			return err
 		} else if isNew || time.Since(proposedAt) >= proposalInterval {
@@ -135,6 +138,12 @@ func (s *Service) Switchover(ctx context.Context, profile, to string, pause bool
 			Text: "the application in " + to + " fails now. Unless the promotion fixes that, requests will fail",
 		})
 	}
+	if r := s.outcome().results[c.profile]; l.FollowsPrimary(c.profile) && !pause && r.Location != c.location && !r.Primaries.Has(c.location) {
+		c.Findings = append(c.Findings, api.Finding{
+			Rule: api.FindingLastRegion, Severity: "warning",
+			Text: to + " does not pass its primaryCheck. Requests are held for up to 30 s, until you promote its database",
+		})
+	}
 	err = s.run(ctx, c, func(e *election.Election) (election.Record, error) {
 		return e.Switchover(c.profile, c.location, pause)
 	}, func() bool {
@@ -144,6 +153,9 @@ func (s *Service) Switchover(ctx context.Context, profile, to string, pause bool
 	c.Noop = false // a repeated command continues to wait
 	if r := s.outcome().results[c.profile]; !t.DryRun {
 		serves := s.IsActive(c.profile, r.Location)
+		if err == nil && r.Location != c.location {
+			c.Notes = append(c.Notes, "the switchover has ended, because "+to+" did not pass its checks in time")
+		}
 		c.Notes = append(c.Notes, describeSwitchover(c.profile, &r, serves, l.FollowsPrimary(c.profile)))
 	}
 	return c.Change, err

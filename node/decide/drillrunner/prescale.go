@@ -30,8 +30,12 @@ func (d *Runner) prepare(ctx context.Context, l *snapshot.Live, spec *drill.Spec
 	}
 	forecast := d.opts.Forecast(ctx, l, spec, len(t.Profiles) == 0) // a limited caller may not scale
 	findings := d.precheck(ctx, l, *spec, t, blocked, forecast)
+	var notes []api.Finding
+	if text := l.DeposingNote(spec.Location, drilledProfiles(l, spec)); text != "" {
+		notes = append(notes, api.Finding{Rule: catalogue.CheckFailover, Severity: "info", Text: text})
+	}
 	if t.DryRun {
-		return append(showFindings(findings), plannedScaling(forecast)...), nil
+		return slices.Concat(showFindings(findings), notes, plannedScaling(forecast)), nil
 	}
 	if _, refused := drill.Refusal(findings); !refused && forecast != nil {
 		spec.Scaling = forecast.Scaling
@@ -43,7 +47,7 @@ func (d *Runner) prepare(ctx context.Context, l *snapshot.Live, spec *drill.Spec
 		l = d.opts.Snapshots.Load()
 		findings = d.precheck(ctx, l, *spec, t, blocked, d.opts.Forecast(ctx, l, spec, false))
 	}
-	out, missing := showFindings(findings), ""
+	out, missing := append(showFindings(findings), notes...), ""
 	for _, s := range spec.Scaling {
 		f := api.Finding{Rule: api.RuleScaling, Severity: "info", Text: s.String()}
 		if s.Healthy < s.To {

@@ -94,7 +94,7 @@ func (f *Forecasts) Forecast(ctx context.Context, in api.Scenario) (api.Forecast
 		Profiles: profiles, Focus: s.profile, Only: in.Only, Clients: clients, Loads: loads,
 	})
 	out.Clients, out.Steering = about, steering
-	out.Warnings = append(out.Warnings, notes...)
+	out.Warnings = slices.Concat(out.Warnings, notes, waitsForOperator(l, s.lost))
 	for i := range g.Service.Regions {
 		if len(in.Only) == 0 && after.LocationState(routing.LocationID(i)).Switch != routing.On {
 			out.Warnings = append(out.Warnings, g.StillAnswered(after, g.Service.Regions[i].Name)...)
@@ -104,6 +104,17 @@ func (f *Forecasts) Forecast(ctx context.Context, in api.Scenario) (api.Forecast
 		out.Warnings = append(out.Warnings, "this forecast omits "+api.Counted(left, "profile")+" with the fewest queries")
 	}
 	return *out, nil
+}
+
+// waitsForOperator qualifies a forecast in which a standby gets clients that it would not serve.
+func waitsForOperator(l *snapshot.Live, lost []routing.LocationName) []string {
+	for name, a := range l.Active {
+		if a.TwoLocations && slices.Contains(lost, a.Location) && !l.FollowsPrimary(name) {
+			return []string{"without a witness, a profile with singleActive is not served after the loss of its active " +
+				"location until you run meridian profile activate, even if DNS sends its clients to the standby"}
+		}
+	}
+	return nil
 }
 
 // After returns the snapshot that would result from a scenario.

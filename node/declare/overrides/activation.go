@@ -53,6 +53,29 @@ func (o *Overrides) numberActivations(commands []intent.Command) {
 	}
 }
 
+// deposingNotes says what follows if a command replaces the active location of a profile.
+func deposingNotes(l *snapshot.Live, c intent.Command) (notes []string) {
+	var note string
+	switch id, at, isForProfile := l.ProfileLocationOf(c.Object); {
+	case c.Reset || c.Drill:
+	case c.Property == intent.DisableGateway && c.Property.Off(c.Text):
+		note = l.DeposingNote(routing.LocationName(c.Object.Name()), l.SingleActiveProfiles())
+	case c.Property == intent.DisableLocation && c.Property.Off(c.Text) && isForProfile:
+		note = l.DeposingNote(at, []routing.ProfileID{id})
+	case c.Property == intent.ActiveLocation:
+		name, to := routing.ProfileName(c.Object.Name()), routing.LocationName(c.Text)
+		if a := l.Active[name]; a.Deposed.Has(to) {
+			note = c.Text + " is deposed, so it may lack the latest writes"
+		} else if a.Location != "" && a.Location != to && l.Service.ManualFailback[name] {
+			note = "an activation deposes the other locations. For a planned move, use meridian profile switchover"
+		}
+	}
+	if note != "" {
+		notes = append(notes, note)
+	}
+	return notes
+}
+
 // activationNotes qualifies a forecast while a location is activated, because forecasts follow only
 // DNS. It names no profile, which may belong to another team.
 func activationNotes(l *snapshot.Live) []string {

@@ -134,7 +134,7 @@ func (o *Overrides) accept(ctx context.Context, commands []intent.Command, t api
 	out.Notes = slices.Concat(notes, stranded, stillAnswered(l, commands), rampNotes(commands[0]))
 	out.Findings = o.contactFindings(l, commands[0])
 	for _, c := range commands {
-		out.Notes = slices.Concat(out.Notes, stillDisabled(l, c), o.steeringNotes(l, c))
+		out.Notes = slices.Concat(out.Notes, stillDisabled(l, c), o.steeringNotes(l, c), deposingNotes(l, c))
 	}
 	if len(drafts) > 0 && !waitingSince.IsZero() {
 		if err := checkNotOvertaken(commands, before.Values, now.Sub(waitingSince)); err != nil {
@@ -183,7 +183,9 @@ func (o *Overrides) commit(ctx context.Context, values []intent.Value, commands 
 		}
 		drafts = append(drafts, draft)
 	}
-	return o.opts.Table.Any.Commit(ctx, replica.Batch{Drafts: drafts, Bypass: bypass, Change: &change})
+	// If a restart lost an activation, the previous location would get writes again.
+	activates := slices.ContainsFunc(commands, func(c intent.Command) bool { return c.Property == intent.ActiveLocation && !c.Reset })
+	return o.opts.Table.Any.Commit(ctx, replica.Batch{Drafts: drafts, Bypass: bypass, SaveFirst: activates, Change: &change})
 }
 
 // inputFor returns the input for intent.Fold, which consists of the current overrides

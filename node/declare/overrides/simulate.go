@@ -25,7 +25,7 @@ func (o *Overrides) Simulate(ctx context.Context, l *snapshot.Live, g *snapshot.
 	for _, c := range commands {
 		if g.Bundle == l.Bundle { // the forecast itself covers only the most queried profiles
 			stranded, _ := checkStranded(l, c)
-			notes = append(notes, stranded...)
+			notes = slices.Concat(notes, stranded, deposingNotes(l, c))
 		}
 	}
 	id := intent.ID{Time: o.opts.Table.Tick(time.Now()), Node: intent.NodeID(o.opts.Table.Any.ID())}

@@ -492,6 +492,37 @@ func TestForgettingLostVotersStartsANewGroup(t *testing.T) {
 	})
 }
 
+func TestSingleActiveStartsAfreshAfterAPlanWithoutIt(t *testing.T) {
+	longtest.MarkUnlessRace(t)
+	inActiveWorld(t, gatewayWorld(3, world.Flat), "", func(a *activeWorld) {
+		a.left[preferredRegion].Store(true)
+		a.left[standbyRegion].Store(true)
+		a.check(a.switchover(a.serving(standbyRegion), standbyRegion, false))
+		a.editDocument("    singleActive: true", "    singleActive: false")
+		a.expect("plain priorities", time.Minute, "0?1?")
+		a.editDocument("    singleActive: false", "    singleActive: true")
+		time.Sleep(time.Minute)
+		a.left[standbyRegion].Store(false)
+		a.expectNoFailures("singleActive again", 5*time.Second, "0")
+	})
+}
+
+func TestNewProfileStartsBesideOneWithTheSameBackends(t *testing.T) {
+	longtest.MarkUnlessRace(t)
+	inActiveWorld(t, gatewayWorld(3, world.Flat), "", func(a *activeWorld) {
+		a.disablePreferred()
+		a.expect("failover", 10*time.Second, "0?1")
+		a.execute(world.Command{Region: standbyRegion, Args: []string{"location", "enable", simLocations()[0]}})
+		a.editDocument("\nprofiles:\n", fmt.Sprintf("\nprofiles:\n  - {name: shop, trafficRoutingMethod: Priority, singleActive: true, "+
+			"endpoints: [{name: a, location: %s}, {name: b, location: %s}]}\n", simLocations()[0], simLocations()[1]))
+		time.Sleep(time.Minute)
+		active := a.serving(witnessRegion).State.Publisher.Load().Active
+		if active["shop"].Location != active["www"].Location || active["shop"].Deposed == "" {
+			a.t.Errorf("got %+v, want shop to be like www", active)
+		}
+	})
+}
+
 func TestSingleActiveInPartitions(t *testing.T) {
 	longtest.MarkUnlessRace(t)
 	inActiveWorld(t, gatewayWorld(3, world.Hairpin), "failback: auto", func(a *activeWorld) {

@@ -32,7 +32,8 @@ const (
 func TestExercises(t *testing.T) {
 	longtest.Mark(t)
 	seeds := []uint64{
-		2,   // a healthy world
+		1,   // a healthy world
+		2,   // two locations with singleActive would wait for an operator
 		6,   // the drilled location keeps serving, because the standby's application has stopped
 		21,  // a real loss would leave no majority for singleActive
 		27,  // a drill must not end the alert of a service that was already failing

@@ -57,6 +57,9 @@ func (vw *Views) nameChanges(ctx context.Context, l *snapshot.Live, all []api.Pr
 		if now.Sub(o.noticed) < changeSpread {
 			o.change = vw.latestChange(changes(), profileOf(p.Subject), &o)
 		}
+		if a := l.Active[profileOf(p.Subject)]; a.Switching || a.Unavailable() { // that is the cause
+			o.change = api.Event{}
+		}
 		addChange(p, &o.change)
 		o.seen = now
 		outages[p.Subject], present[p.Subject] = o, true

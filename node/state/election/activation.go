@@ -71,7 +71,7 @@ func (e *Election) claimActivation(p *profile) {
 		return
 	}
 	claim := Claim{Generation: a.Generation, Locations: LocationsOf(a.Location)}
-	if r := p.effective; r.Location != a.Location && (r.Location != "" || r.undecided()) && p.view.deposes() {
+	if r := p.effective; r.Location != a.Location && !r.isNew() && p.view.deposes() {
 		claim.Deposed = p.view.locations().without(a.Location)
 	}
 	e.claim(p, claim)
@@ -92,7 +92,7 @@ func (e *Election) othersStopped(p *profile, at routing.LocationName, since time
 // the other locations first get the chance to contest it.
 func (e *Election) mayCommitClaim(p *profile) bool {
 	informed := func(theirs ProfileStatus) bool { return theirs.Claim == p.Claim }
-	return p.Claim.ByDatabase || p.Activated != "" || e.othersStopped(p, p.effective.Location, p.claimedSince, informed)
+	return p.Claim.ByDatabase || p.Claim.Lapsed || p.Activated != "" || e.othersStopped(p, p.effective.Location, p.claimedSince, informed)
 }
 
 // isApart reports whether a location of a profile has been out of contact for some time.

@@ -172,6 +172,14 @@ func (e *Election) claim(p *profile, c Claim) {
 	e.refresh(p)
 }
 
+// Lapse records that a profile is served without singleActive. Only the primary may call it, because another node
+// can still have such a plan when singleActive is back.
+func (e *Election) Lapse(name routing.ProfileName) {
+	if r, known := e.state.Records[name]; known {
+		e.claims[name] = Claim{Generation: e.claims[name].merge(r.Claim).Generation + 1, Lapsed: true}
+	}
+}
+
 // adopt takes over what another node knows.
 func (e *Election) adopt(s *Status) {
 	if s.compare(&e.state.Position) > 0 {

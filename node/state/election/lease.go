@@ -51,7 +51,7 @@ func (e *Election) trackCurrent(p *profile) {
 	if p.Current {
 		return
 	}
-	if isNew := p.effective == (Record{}); !isNew || !e.state.exists() {
+	if !p.effective.isNew() || !e.state.exists() {
 		p.awaited = e.missingLocations(p)
 	}
 	p.Current = p.awaited == "" && e.settled && (e.leased() || p.Activated == e.self.Location)

@@ -19,8 +19,19 @@ func (e *Election) Moves() Records {
 	if !e.leads() || !e.leased() || !e.settled {
 		return changes
 	}
+	byServer := map[string]Record{}
+	for _, p := range e.profiles {
+		if r, other := p.effective, byServer[p.view.Server]; r.Location != "" && p.view.Server != "" && r.Version >= other.Version {
+			byServer[p.view.Server] = r
+		}
+	}
 	for name, p := range e.profiles {
-		if next := e.nextRecord(p); next != p.Record {
+		next := e.nextRecord(p)
+		// A new profile may well use the same database as one with the same backends.
+		if other := byServer[p.view.Server]; p.Record.isNew() && next.Cause == CauseFirst && p.view.index(other.Location) >= 0 {
+			next.Location, next.Deposed = other.Location, other.Deposed
+		}
+		if next != p.Record {
 			changes[name] = next
 		}
 	}

@@ -66,7 +66,7 @@ func (e *Election) followPrimary(p *profile) {
 			claim.Deposed = claim.Deposed.with(r.Location)
 		}
 		p.Current = p.Current || to == e.self.Location
-	case r.Location == "" && !r.undecided() && d.passing.only() == "" && d.passing != "":
+	case r.isNew() && d.passing.only() == "" && d.passing != "":
 		claim.Locations = d.passing
 	case !d.passing.Has(r.Location):
 		return

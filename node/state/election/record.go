@@ -56,6 +56,8 @@ type Claim struct {
 	Deposed   Locations `json:"deposed,omitempty"`
 	// ByDatabase is true if it follows a primaryCheck. Deposed then replaces that of the Record.
 	ByDatabase bool `json:"byDatabase,omitempty"`
+	// Lapsed is true if the profile has been served without singleActive, which makes the Record meaningless.
+	Lapsed bool `json:"lapsed,omitempty"`
 }
 
 // merge returns the later of two claims, or their union if neither author knew of the other.
@@ -66,16 +68,26 @@ func (c Claim) merge(o Claim) Claim {
 	case c.Generation < o.Generation:
 		return o
 	}
-	return Claim{c.Generation, c.Locations.union(o.Locations), c.Deposed.union(o.Deposed), c.ByDatabase && o.ByDatabase}
+	c.Locations, c.Deposed = c.Locations.union(o.Locations), c.Deposed.union(o.Deposed)
+	c.ByDatabase, c.Lapsed = c.ByDatabase && o.ByDatabase, c.Lapsed && o.Lapsed
+	return c
 }
 
 // undecided reports whether the profile has had an active location, but nobody knows which one has the latest data.
-func (r Record) undecided() bool { return r.Location == "" && r.Claim.Generation > 0 }
+func (r Record) undecided() bool {
+	return r.Location == "" && r.Claim.Generation > 0 && !r.Claim.Lapsed
+}
+
+// isNew reports whether the first location has yet to be chosen.
+func (r Record) isNew() bool { return r.Location == "" && !r.undecided() }
 
 // withClaim applies a Claim that has been merged with r.Claim.
 func (r Record) withClaim(c Claim) Record {
 	if c == r.Claim {
 		return r
+	}
+	if c.Lapsed {
+		return Record{Version: r.Version, Claim: c}
 	}
 	to, cause, deposed := c.Locations.only(), CausePrimary, c.Deposed
 	if !c.ByDatabase {

@@ -11,7 +11,7 @@ func TestMergingClaimsIsASemilattice(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 0))
 	sets := []Locations{"", "a", "b", "a b", "b c"}
 	draw := func() Claim {
-		return Claim{random.Uint64N(3), sets[random.IntN(len(sets))], sets[random.IntN(len(sets))], random.IntN(2) == 0}
+		return Claim{random.Uint64N(3), sets[random.IntN(len(sets))], sets[random.IntN(len(sets))], random.IntN(2) == 0, random.IntN(2) == 0}
 	}
 	for range 1000 {
 		a, b, c := draw(), draw(), draw()
@@ -33,8 +33,9 @@ func TestClaimsDeposeWhatTheyReplace(t *testing.T) {
 		"of the active location": {Claim{Generation: 1, Locations: "a"}, "a", "c", true},
 		"of a deposed location":  {Claim{Generation: 1, Locations: "c"}, "c", "a", true},
 		"rivals":                 {Claim{Generation: 1, Locations: "a b"}, "", "c", true},
+		"without singleActive":   {Claim{Generation: 1, Lapsed: true}, "", "", true},
 		"the database moves":     {Claim{Generation: 1, Locations: "b", ByDatabase: true}, "b", "", true},
-		"a second primary":       {Claim{1, "a", "b", true}, "a", "b", false},
+		"a second primary":       {Claim{1, "a", "b", true, false}, "a", "b", false},
 	} {
 		got := base.withClaim(c.claim)
 		if got.Location != c.location || got.Deposed != c.deposed || (got.Closed == 0) != c.open || got.Fenced == c.open {

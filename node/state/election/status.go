@@ -88,7 +88,7 @@ func (e *Election) Publish(local map[routing.ProfileName]Local) (_ *Status, chan
 		}
 	}
 	for name, r := range e.state.Records {
-		next.Profiles[name] = ProfileStatus{Record: r}
+		next.Profiles[name] = ProfileStatus{Record: r, Claim: e.claims[name].merge(r.Claim)}
 	}
 	for name, p := range e.profiles {
 		p.Local = local[name]

@@ -24,7 +24,7 @@ const (
 func (a Application) String() string {
 	return [...]string{
 		"", "some of its APIs or listeners have no working backend there", "it has no backends there",
-		"it was replaced after a failure and has not been released",
+		"it is deposed, because its data may be stale",
 		"its requests do not succeed there", "its backends there are down",
 	}[a]
 }

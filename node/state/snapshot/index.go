@@ -39,7 +39,8 @@ type index struct {
 	LargestTTL   time.Duration                       // among the profiles that return locations
 	DrainTTL     time.Duration                       // the largest TTL that a stopping gateway waits for
 	singleActive []routing.ProfileID
-	byCapacity   bool // some weights depend on the number of gateways
+	firstServer  map[routing.ProfileID]string // see election.View.Server
+	byCapacity   bool                         // some weights depend on the number of gateways
 }
 
 func newIndex(s *configs.Service) index {
@@ -77,6 +78,7 @@ func newIndex(s *configs.Service) index {
 		x.byLocation[m.Location] = append(x.byLocation[m.Location], m.ID)
 		x.byGateway[m.Gateway] = append(x.byGateway[m.Gateway], m.ID)
 	}
+	x.firstServer = firstServers(s, x.singleActive)
 	return x
 }
 
