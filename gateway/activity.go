@@ -31,6 +31,11 @@ type Activity interface {
 	Fence() func() error
 }
 
+// HasActivity reports whether a host belongs to a profile of which only one location is active.
+func (g *Gateway) HasActivity(host string) bool {
+	return g.opts.ActivityOf != nil && g.opts.ActivityOf(host) != nil
+}
+
 // WithActivity returns the route of a request for a host, given which location is active.
 func (g *Gateway) WithActivity(r Route, host string) Route {
 	if g.opts.ActivityOf != nil {
@@ -105,6 +110,9 @@ type fencedBody struct {
 
 func (b fencedBody) Read(p []byte) (int, error) {
 	n, err := b.ReadCloser.Read(p)
+	if n == 0 {
+		return n, err
+	}
 	if replaced := b.fence(); replaced != nil {
 		return 0, replaced
 	}

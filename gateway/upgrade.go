@@ -47,7 +47,7 @@ func (x *exchange) switchProtocols(next nextHop, res *http.Response) {
 			if x.access != nil && !x.access.Allowed() {
 				return string(ReasonRevoked)
 			}
-			if x.route.Activity == nil && x.g.opts.ActivityOf != nil && x.g.opts.ActivityOf(x.arrival.Host) != nil {
+			if x.route.Activity == nil && x.g.HasActivity(x.arrival.Host) {
 				return string(ReasonNoActive) // its profile has got singleActive, so it must be admitted like a new one
 			}
 			return ""

@@ -70,7 +70,7 @@ func New(b *base.Stage, st *state.Stage, d *declare.Stage, o *observe.Stage, fb 
 	moves := newSteering(b, st, o, gates, forecasts)
 	guardRamps(b, st, d, gates, moves)
 	watchApplications(b, st, fb, gates)
-	elections := newActive(b, st, d, o, fb)
+	elections := newActive(b, st, o, fb)
 	scaler, err := newScaling(b, st, d, o)
 	if err != nil {
 		return nil, err
@@ -142,14 +142,14 @@ func watchApplications(b *base.Stage, st *state.Stage, fb Feedback, gates *steer
 	st.Reporter.After.Add(func(now time.Time) { w.Assess(now, st.Publisher.Load()) })
 }
 
-func newActive(b *base.Stage, st *state.Stage, d *declare.Stage, o *observe.Stage, fb Feedback) *active.Service {
+func newActive(b *base.Stage, st *state.Stage, o *observe.Stage, fb Feedback) *active.Service {
 	var join []string
 	if b.Config.Cluster != nil {
 		join = b.Config.Cluster.Join
 	}
 	s := active.New(active.Options{
 		Self: b.Describe(), Cluster: b.Members, Live: st.Publisher.Load, Publish: st.Publisher.UpdateActive,
-		IsPrimary: d.Plans.Role.IsPrimary, Join: join, Leaving: b.Self.Leaving, Recheck: o.Observer.Recheck, Prober: o.Observer.Prober,
+		Join: join, Leaving: b.Self.Leaving, Recheck: o.Observer.Recheck, Prober: o.Observer.Prober,
 		Event: st.Journal.StateEvent, Group: b.Group, State: b.Files, Logger: b.Log.With("component", "active"),
 		Backends: func(profile routing.ProfileName) pipeline.Readiness {
 			if fb.Gateway() == nil {

@@ -237,7 +237,7 @@ func (o *outcome) voterProblems(name routing.ProfileName, v *election.View) (out
 	case r.Activated, r.Overdue:
 	case o.quorum.Rebuilt != nil && !time.Now().Before(o.leaseUntil):
 		add(catalogue.MajorityAtRisk, subjectOf(name), "%s cannot move, because too few voters are left%s", name, o.forgetAdvice())
-	case r.Unstoppable != nil && !v.FollowsPrimary && len(r.Serving) > 0:
+	case r.Unstoppable != nil && (!v.FollowsPrimary || r.NeedsOperator) && len(r.Serving) > 0:
 		add(catalogue.MajorityAtRisk, subjectOf(name), "%s cannot move while its gateway %s is out of contact, because "+
 			"that may still be serving. If it is gone, run: meridian nodes forget %[2]s", name, r.Unstoppable[0])
 	case o.hasTwoLocations() && !v.FollowsPrimary:

@@ -44,7 +44,6 @@ type Options struct {
 	// Backends returns the state of a profile's backends at this node's gateway.
 	Backends      func(routing.ProfileName) pipeline.Readiness
 	PrimaryProber healthprobe.Prober // runs the primaryCheck of endpoints
-	IsPrimary     func() bool
 	Leaving       func() bool
 	Join          []string // the addresses in cluster.join
 	// Recheck probes the active locations of some profiles ahead of their schedule.
@@ -190,7 +189,7 @@ func (s *Service) Withdraw(ctx context.Context) {
 	}
 }
 
-// follow runs a step and acts on its outcome. It reports whether any profile has singleActive.
+// follow runs a step and acts on its outcome. It reports whether the node needs the Raft group.
 func (s *Service) follow() (inUse bool) {
 	s.primary.Follow(s.opts.Live())
 	before, now := s.followed, s.step(nil)
@@ -198,7 +197,7 @@ func (s *Service) follow() (inUse bool) {
 		return false
 	}
 	s.followed = now
-	s.updateCallers(len(now.results) > 0, before.status == nil || now.status.Sequence != before.status.Sequence)
+	s.updateCallers(now.status.InUse, before.status == nil || now.status.Sequence != before.status.Sequence)
 	s.resolveDoubts(now)
 	if active := now.activeLocations(); !maps.Equal(active, s.published) {
 		s.published = active
@@ -218,7 +217,7 @@ func (s *Service) follow() (inUse bool) {
 			s.opts.Recheck(suspects)
 		}
 	}
-	return len(now.results) > 0
+	return now.status.InUse
 }
 
 func (o *outcome) activeLocations() snapshot.ActiveLocations {

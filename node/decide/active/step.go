@@ -2,7 +2,6 @@ package active
 
 import (
 	"maps"
-	"slices"
 	"time"
 
 	"meridian/gateway/pipeline"
@@ -15,10 +14,9 @@ import (
 // stepInput is what a step reads from other components, before it takes the lock.
 type stepInput struct {
 	election.Input
-	isPrimary bool
-	live      *snapshot.Live
-	known     []members.Registration
-	backends  map[routing.ProfileName]pipeline.Readiness
+	live     *snapshot.Live
+	known    []members.Registration
+	backends map[routing.ProfileName]pipeline.Readiness
 }
 
 // step gives the election some input, if record is not nil, and applies its results to the gates and to the
@@ -30,7 +28,7 @@ func (s *Service) step(record func(*election.Election, time.Time)) outcome {
 	}
 	in := &stepInput{
 		Members: membersOf(s.opts.Cluster), Leaving: s.opts.Leaving(), ExpectedNodes: s.expectedNodes(),
-		isPrimary: s.opts.IsPrimary(), live: l, known: s.opts.Cluster.Known(), backends: map[routing.ProfileName]pipeline.Readiness{},
+		live: l, known: s.opts.Cluster.Known(), backends: map[routing.ProfileName]pipeline.Readiness{},
 	}
 	for _, id := range l.SingleActiveProfiles() {
 		name := l.Service.Plan.Profiles[id].Name
@@ -58,9 +56,19 @@ func (s *Service) step(record func(*election.Election, time.Time)) outcome {
 // stepElection returns the requests to abort.
 func (s *Service) stepElection(in *stepInput) (overdue []*ticket) {
 	if s.viewsOf == nil || in.live.Number > s.viewsOf.Number {
-		s.updateViews(in)
+		before := s.views
+		s.viewsOf, s.views = in.live, viewsOf(in.live)
+		for name := range before {
+			if s.views[name] == nil {
+				s.gate(name).liftFence()
+			}
+		}
 	}
 	in.Views, in.Replica = s.views, s.replica.Replica()
+	in.InPlan = func(name routing.ProfileName) bool {
+		_, known := s.viewsOf.Structure.ProfileID(name)
+		return known && !s.viewsOf.Provisional()
+	}
 	in.Checks, in.Admitted = map[routing.ProfileName]election.Checks{}, map[routing.ProfileName]time.Time{}
 	for changed := true; changed; { // a node's own status is part of its input
 		in.Now = time.Now()
@@ -84,24 +92,6 @@ func (s *Service) stepElection(in *stepInput) (overdue []*ticket) {
 		}
 	}
 	return overdue
-}
-
-// updateViews follows a new snapshot, in which profiles may have lost singleActive.
-func (s *Service) updateViews(in *stepInput) {
-	before := slices.Collect(maps.Keys(s.views))
-	if s.viewsOf == nil && len(in.known) <= 1 && in.ExpectedNodes <= 1 { // a standalone node reads a changed file at its start
-		before = slices.Collect(maps.Keys(s.saved.State.Records))
-	}
-	s.viewsOf, s.views = in.live, viewsOf(in.live)
-	for _, name := range before {
-		if s.views[name] != nil {
-			continue
-		}
-		s.gate(name).liftFence()
-		if _, stays := in.live.Structure.ProfileID(name); stays && in.isPrimary {
-			s.election.Lapse(name)
-		}
-	}
 }
 
 // proposeMoves proposes the leader's changes, unless it has just done so.

@@ -507,7 +507,7 @@ func TestSingleActiveStartsAfreshAfterAPlanWithoutIt(t *testing.T) {
 	})
 }
 
-func TestNewProfileStartsBesideOneWithTheSameBackends(t *testing.T) {
+func TestNewProfileMustNotStartAtTheStandbysOfAnother(t *testing.T) {
 	longtest.MarkUnlessRace(t)
 	inActiveWorld(t, gatewayWorld(3, world.Flat), "", func(a *activeWorld) {
 		a.disablePreferred()
@@ -516,10 +516,7 @@ func TestNewProfileStartsBesideOneWithTheSameBackends(t *testing.T) {
 		a.editDocument("\nprofiles:\n", fmt.Sprintf("\nprofiles:\n  - {name: shop, trafficRoutingMethod: Priority, singleActive: true, "+
 			"endpoints: [{name: a, location: %s}, {name: b, location: %s}]}\n", simLocations()[0], simLocations()[1]))
 		time.Sleep(time.Minute)
-		active := a.serving(witnessRegion).State.Publisher.Load().Active
-		if active["shop"].Location != active["www"].Location || active["shop"].Deposed == "" {
-			a.t.Errorf("got %+v, want shop to be like www", active)
-		}
+		a.expectAdvice(preferredRegion, "shop would start in "+simLocations()[preferredRegion])
 	})
 }
 

@@ -146,7 +146,7 @@ func (ed *Edge) dialBackend(ctx context.Context, target string, client backend.C
 	if activity == nil {
 		c, err := t.Dial(ctx, client)
 		if err == nil { // if its profile gets singleActive, it must be admitted like a new one
-			c.Unwanted = func() bool { return ed.gateway.WithActivity(gateway.Route{}, host).Activity != nil }
+			c.Unwanted = func() bool { return ed.gateway.HasActivity(host) }
 		}
 		return c, err
 	}

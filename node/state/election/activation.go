@@ -92,7 +92,7 @@ func (e *Election) othersStopped(p *profile, at routing.LocationName, since time
 // the other locations first get the chance to contest it.
 func (e *Election) mayCommitClaim(p *profile) bool {
 	informed := func(theirs ProfileStatus) bool { return theirs.Claim == p.Claim }
-	return p.Claim.ByDatabase || p.Claim.Lapsed || p.Activated != "" || e.othersStopped(p, p.effective.Location, p.claimedSince, informed)
+	return p.Claim.ByDatabase || p.Activated != "" || e.othersStopped(p, p.effective.Location, p.claimedSince, informed)
 }
 
 // isApart reports whether a location of a profile has been out of contact for some time.

@@ -17,5 +17,6 @@
 // database (primary.go). A node records them in a Claim, which takes precedence over the Record until the leader
 // has committed it. Rival claims leave a profile without an active location.
 //
+// If a plan serves a profile without singleActive, the leader clears its Record.
 // membership.go says when a group is founded, and which nodes vote.
 package election

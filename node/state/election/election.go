@@ -26,6 +26,7 @@ type Election struct {
 	now               time.Time
 	members, replaced []Member
 	replica           Replica
+	lapsed            []routing.ProfileName // see findLapsed
 	leaving           bool
 	incomplete        bool      // it knows fewer nodes than expected
 	lone              bool      // those are also all in its own location
@@ -74,6 +75,8 @@ type Input struct {
 	Replica Replica
 	Views   map[routing.ProfileName]*View
 	Checks  map[routing.ProfileName]Checks
+	// InPlan reports whether the cluster's plan has a profile, with or without singleActive. It may be nil.
+	InPlan func(routing.ProfileName) bool
 	// Admitted says when this node's gateway last admitted a request of each profile.
 	Admitted map[routing.ProfileName]time.Time
 
@@ -109,6 +112,7 @@ func (e *Election) Step(in *Input) map[routing.ProfileName]Result {
 	}
 	e.distrustBackup(in.Views)
 	maps.DeleteFunc(e.profiles, func(name routing.ProfileName, _ *profile) bool { return in.Views[name] == nil })
+	e.findLapsed(in)
 	out := make(map[routing.ProfileName]Result, len(in.Views))
 	for name, v := range in.Views {
 		p := e.profiles[name]
@@ -122,6 +126,19 @@ func (e *Election) Step(in *Input) map[routing.ProfileName]Result {
 	}
 	return out
 }
+
+// findLapsed lists the profiles that are served without singleActive, and whose Record the leader has yet to clear.
+func (e *Election) findLapsed(in *Input) {
+	e.lapsed = nil
+	for name, r := range e.state.Records {
+		if in.Views[name] == nil && !r.isNew() && in.InPlan != nil && in.InPlan(name) {
+			e.lapsed = append(e.lapsed, name)
+		}
+	}
+}
+
+// inUse reports whether this node needs the Raft group.
+func (e *Election) inUse() bool { return len(e.profiles)+len(e.lapsed) > 0 }
 
 func (e *Election) stepProfile(p *profile, admitted time.Time) {
 	e.refresh(p)
@@ -170,14 +187,6 @@ func (e *Election) claim(p *profile, c Claim) {
 	c.Generation = max(c.Generation, p.Claim.Generation+1)
 	e.claims[p.name] = c
 	e.refresh(p)
-}
-
-// Lapse records that a profile is served without singleActive. Only the primary may call it, because another node
-// can still have such a plan when singleActive is back.
-func (e *Election) Lapse(name routing.ProfileName) {
-	if r, known := e.state.Records[name]; known {
-		e.claims[name] = Claim{Generation: e.claims[name].merge(r.Claim).Generation + 1, Lapsed: true}
-	}
 }
 
 // adopt takes over what another node knows.

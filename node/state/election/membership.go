@@ -32,7 +32,7 @@ type Membership struct {
 
 // Membership follows a Step.
 func (e *Election) Membership() (m Membership) {
-	if len(e.profiles) == 0 || !e.peer(e.self.ID).member.MayVote && !e.state.votes(e.self.ID) {
+	if !e.inUse() || !e.peer(e.self.ID).member.MayVote && !e.state.votes(e.self.ID) {
 		e.viableAt = e.now
 		return m
 	}

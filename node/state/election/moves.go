@@ -19,20 +19,15 @@ func (e *Election) Moves() Records {
 	if !e.leads() || !e.leased() || !e.settled {
 		return changes
 	}
-	byServer := map[string]Record{}
-	for _, p := range e.profiles {
-		if r, other := p.effective, byServer[p.view.Server]; r.Location != "" && p.view.Server != "" && r.Version >= other.Version {
-			byServer[p.view.Server] = r
+	for name, p := range e.profiles {
+		if next := e.nextRecord(p); next != p.Record {
+			changes[name] = next
 		}
 	}
-	for name, p := range e.profiles {
-		next := e.nextRecord(p)
-		// A new profile may well use the same database as one with the same backends.
-		if other := byServer[p.view.Server]; p.Record.isNew() && next.Cause == CauseFirst && p.view.index(other.Location) >= 0 {
-			next.Location, next.Deposed = other.Location, other.Deposed
-		}
-		if next != p.Record {
-			changes[name] = next
+	for _, name := range e.lapsed {
+		if !e.anyMember(func(m Member) bool { return e.present(m.ID) && e.statusOf(m.ID).Profiles[name].Planned }) {
+			r := e.state.Records[name]
+			changes[name] = r.withClaim(Claim{Generation: e.claims[name].merge(r.Claim).Generation + 1, Lapsed: true})
 		}
 	}
 	return changes
@@ -42,7 +37,9 @@ func (e *Election) nextRecord(p *profile) Record {
 	r := p.Record
 	if p.Claim != r.Claim {
 		if e.mayCommitClaim(p) {
-			return p.effective
+			followsDatabase := p.Claim.ByDatabase && p.effective.Location != r.Location
+			r = p.effective
+			r.Fenced = r.Fenced || followsDatabase && e.byMajority
 		}
 		return r
 	}

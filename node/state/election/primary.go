@@ -106,12 +106,15 @@ func (e *Election) nextPrimary(p *profile) routing.LocationName {
 		}
 	}
 	unreachable := p.view.HasGatewaysIn(r.Location) && !e.inContact(r.Location)
-	mayServe := e.now.Sub(d.silentAt) < stopTime || e.byMajority && !r.Fenced
+	mayServe := e.now.Sub(d.silentAt) < stopTime || e.needsOperator(p)
 	if d.primaries.Has(r.Location) || unreachable && mayServe {
 		return ""
 	}
 	return to
 }
+
+// needsOperator returns Result.NeedsOperator.
+func (e *Election) needsOperator(p *profile) bool { return e.byMajority && !p.effective.Fenced }
 
 // firstPrimary is nextPrimary for a profile without an active location.
 func (e *Election) firstPrimary(p *profile) routing.LocationName {

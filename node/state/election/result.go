@@ -74,7 +74,8 @@ func (e *Election) result(p *profile) Result {
 		Location: cmp.Or(p.Activated, r.Switchover.To, r.Location), Previous: r.Previous, Cause: r.Cause, Since: p.since,
 		Switchover: r.Switchover, Holds: r.holds(v), Activated: p.Activated != "",
 		OpenUntil: e.openUntil(p), Serving: e.serving(p),
-		Unleased: p.Unleased, Apart: p.Unleased && e.isApart(p, Lease), Awaited: p.awaited, Unstoppable: e.unstoppable(p), NeedsOperator: e.byMajority && !r.Fenced,
+		Unleased: p.Unleased, Apart: p.Unleased && e.isApart(p, Lease),
+		Awaited: p.awaited, Unstoppable: e.unstoppable(p), NeedsOperator: e.needsOperator(p),
 		Suspect: active.Fitness == Failed || active.Confirmed || !e.ready(p, r.Location) || r.Switchover.To != "",
 	}
 	if out.Open = r.Closed == 0 && out.Location == r.Location; out.Location != r.Location {

@@ -8,8 +8,8 @@ import (
 	"meridian/routing"
 )
 
-// Records holds the Record of each profile that has ever had singleActive, so that a plan that brings a
-// profile back does not make a stale location active.
+// Records holds the Record of each profile that has ever had singleActive. That of a deleted profile stays, so that
+// a plan which brings it back does not make a stale location active.
 type Records = map[routing.ProfileName]Record
 
 // State is the state machine of the Raft group. Its map and slice are never modified.

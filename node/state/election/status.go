@@ -26,7 +26,7 @@ type NodeStatus struct {
 	ReplicaID uint64 `json:"replicaID,omitempty"` // its Voter.ID in the Group
 	Leader    bool   `json:"leader,omitempty"`
 	Leased    bool   `json:"leased,omitempty"`   // it has a lease, so a majority is in contact
-	InUse     bool   `json:"inUse,omitempty"`    // its plan has a profile with singleActive
+	InUse     bool   `json:"inUse,omitempty"`    // it needs the Raft group
 	Leaving   bool   `json:"leaving,omitempty"`  // it is shutting down, but still serves
 	Restored  bool   `json:"restored,omitempty"` // it has started from a backup, and knows no Group yet
 }
@@ -76,7 +76,7 @@ func (s *Status) state() State {
 func (e *Election) Publish(local map[routing.ProfileName]Local) (_ *Status, changed bool) {
 	next := Status{
 		Started: e.status.Started, Sequence: e.status.Sequence + 1, Position: e.state.Position,
-		Leader: e.leads(), Leased: e.leased(), InUse: len(e.profiles) > 0, Leaving: e.leaving, Restored: e.restored,
+		Leader: e.leads(), Leased: e.leased(), InUse: e.inUse(), Leaving: e.leaving, Restored: e.restored,
 		Profiles: make(map[routing.ProfileName]ProfileStatus, len(e.state.Records)),
 	}
 	if e.replica.State.Group == e.state.Group {
@@ -88,7 +88,7 @@ func (e *Election) Publish(local map[routing.ProfileName]Local) (_ *Status, chan
 		}
 	}
 	for name, r := range e.state.Records {
-		next.Profiles[name] = ProfileStatus{Record: r, Claim: e.claims[name].merge(r.Claim)}
+		next.Profiles[name] = ProfileStatus{Record: r}
 	}
 	for name, p := range e.profiles {
 		p.Local = local[name]

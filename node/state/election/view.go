@@ -42,7 +42,6 @@ type Candidate struct {
 type View struct {
 	Candidates []Candidate // in the order of their priority
 	Activation Activation
-	Server     string // equal for profiles that use the same backends; empty if it has none
 	Frozen     bool
 	Delay      time.Duration
 

@@ -44,6 +44,9 @@ func Check(before *snapshot.Live, g *snapshot.Generation, overrides []intent.Hel
 				"Undo that edit, or apply the plan with --bypass exclusion and repeat the override", configs.Listed(lost))
 		}
 	}
+	for _, text := range secondWriters(before, next) {
+		add(catalogue.CheckExclusion, "%s", text)
+	}
 	if names := emptied(before, g, after); len(names) > 0 {
 		add(catalogue.CheckEmptyAnswer, "%s would no longer return an answer, including %s", api.Counted(len(names), "profile", "profiles"), names[0])
 	}

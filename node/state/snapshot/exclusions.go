@@ -20,6 +20,9 @@ type serverUse struct {
 	states  [3]string           // describes its override, deposed mark and active role; each may be empty
 }
 
+// deposedMark is the index of that state. It outlasts a disable, so a disabled server must not lose it either.
+const deposedMark = 1
+
 // LostExclusions describes the states that servers would lose in next. Both l and next
 // need only Folding and Outcome. A server can have several uses, of which only some have the state,
 // so the rule is that the number of the others must not grow.
@@ -29,7 +32,7 @@ func (l *Live) LostExclusions(next *Live, active ActiveLocations) (lost []string
 		for kind := range key.states {
 			hasState := func(u serverUse) bool { return u.states[kind] != "" }
 			had := slices.DeleteFunc(slices.Clone(uses), hasState)
-			has := slices.DeleteFunc(slices.Clone(after[key]), func(u serverUse) bool { return hasState(u) || u.off })
+			has := slices.DeleteFunc(slices.Clone(after[key]), func(u serverUse) bool { return hasState(u) || u.off && kind != deposedMark })
 			if i := slices.IndexFunc(uses, hasState); i >= 0 && len(has) > len(had) {
 				lost = append(lost, "server "+key.server+" without "+uses[i].states[kind])
 			}
@@ -102,7 +105,7 @@ func (w *serverWalk) inLocation(u serverUse, name routing.LocationName) serverUs
 	}
 	id, _ := w.live.Structure.ProfileID(u.service)
 	if a := w.active[u.service]; a.Deposed.Has(name) && w.live.Service.Plan.Profiles[id].SingleActive {
-		u.states[1] = "the deposed mark of " + string(name)
+		u.states[deposedMark] = "the deposed mark of " + string(name)
 	} else if name != "" && a.Location == name {
 		u.states[2] = "the active role of " + string(name)
 	}

@@ -39,8 +39,7 @@ type index struct {
 	LargestTTL   time.Duration                       // among the profiles that return locations
 	DrainTTL     time.Duration                       // the largest TTL that a stopping gateway waits for
 	singleActive []routing.ProfileID
-	firstServer  map[routing.ProfileID]string // see election.View.Server
-	byCapacity   bool                         // some weights depend on the number of gateways
+	byCapacity   bool // some weights depend on the number of gateways
 }
 
 func newIndex(s *configs.Service) index {
@@ -78,7 +77,6 @@ func newIndex(s *configs.Service) index {
 		x.byLocation[m.Location] = append(x.byLocation[m.Location], m.ID)
 		x.byGateway[m.Gateway] = append(x.byGateway[m.Gateway], m.ID)
 	}
-	x.firstServer = firstServers(s, x.singleActive)
 	return x
 }
 

@@ -3,9 +3,7 @@ package snapshot
 import (
 	"cmp"
 	"slices"
-	"strings"
 
-	"meridian/configs"
 	"meridian/healthprobe"
 	"meridian/node/state/election"
 	"meridian/routing"
@@ -151,29 +149,6 @@ func (f *Folding) forcedAmong(all ActiveLocations, id routing.ProfileID) routing
 	return ""
 }
 
-// firstServers returns the lowest address among the backends of each of some profiles.
-func firstServers(s *configs.Service, profiles []routing.ProfileID) map[routing.ProfileID]string {
-	if len(profiles) < 2 {
-		return nil
-	}
-	lowest := func(a, b string) string { return cmp.Or(min(a, b), max(a, b)) }
-	byName, out := map[string]string{}, map[routing.ProfileID]string{}
-	for _, b := range s.Backends {
-		byName[strings.ToLower(b.Name)] = hostAndPort(b.URL)
-	}
-	for _, p := range s.Pools {
-		for _, m := range p.Members {
-			byName[strings.ToLower(p.Name)] = lowest(byName[strings.ToLower(p.Name)], byName[strings.ToLower(m.Backend)])
-		}
-	}
-	for _, id := range profiles {
-		for _, api := range s.Uses[id].APIs {
-			out[id] = lowest(out[id], byName[strings.ToLower(s.APIs[api].Backend)])
-		}
-	}
-	return out
-}
-
 // DeposingNote returns a note for a change that takes a location out of service for some profiles, or "" if that
 // deposes it for none of them. It names no profile, which may belong to another team.
 func (l *Live) DeposingNote(location routing.LocationName, profiles []routing.ProfileID) string {
@@ -191,7 +166,6 @@ func (l *Live) DeposingNote(location routing.LocationName, profiles []routing.Pr
 func (l *Live) ElectionView(id routing.ProfileID) *election.View {
 	p := &l.Service.Plan.Profiles[id]
 	v := &election.View{Activation: l.overrides.activated[id], Frozen: Frozen(l.Outcome), Delay: l.Service.FailoverDelays[p.Name]}
-	v.Server = l.Index.firstServer[id]
 	v.ManualFailback, v.FollowsPrimary = l.Service.ManualFailback[p.Name], l.FollowsPrimary(p.Name)
 	rank := func(e routing.Endpoint) int { return cmp.Or(e.Priority, routing.MaxPriority+1) }
 	byPriority := func(a, b routing.Endpoint) int { return cmp.Compare(rank(a), rank(b)) }
