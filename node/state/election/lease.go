@@ -59,17 +59,14 @@ func (e *Election) trackCurrent(p *profile) {
 
 // missingLocations lists the other locations of a profile that could have been activated, and have not been heard.
 func (e *Election) missingLocations(p *profile) (missing Locations) {
-	voting, activated := e.state.locations(), p.Activated != ""
+	activated := p.Activated != ""
 	var stopped Locations // the operator's word holds until a majority has returned
 	if a := p.view.Activation; activated && a.Generation > p.Record.Claim.Generation {
 		stopped = a.Without
 	}
 	for _, c := range p.view.Candidates {
 		isThere := func(m Member) bool { return m.Location == c.Location }
-		knows := func(m Member) bool { // a node that was rebuilt does not
-			remembers := activated || e.state.votes(m.ID) || !voting.Has(c.Location)
-			return isThere(m) && remembers && (e.responds(m.ID) || activated && m.Alive)
-		}
+		knows := func(m Member) bool { return isThere(m) && e.wouldKnow(m, activated) }
 		expected := e.anyMember(isThere) || c.ExpectsNodes && c.Fitness != Disabled && !e.state.exists()
 		excused := c.Location == e.self.Location || stopped.Has(c.Location)
 		if expected && !excused && !e.anyMember(knows) {
@@ -77,6 +74,15 @@ func (e *Election) missingLocations(p *profile) (missing Locations) {
 		}
 	}
 	return missing
+}
+
+// wouldKnow reports whether a node would have told this one of an activation in its location. One that was rebuilt
+// may not remember it. An operator's later activation needs only gossip, which carries the overrides.
+func (e *Election) wouldKnow(m Member, activated bool) bool {
+	if activated {
+		return e.responds(m.ID) || m.Alive
+	}
+	return e.responds(m.ID) && (e.state.votes(m.ID) || !e.state.locations().Has(m.Location))
 }
 
 // undrained lists the gateways of the active location that may have requests.

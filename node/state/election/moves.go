@@ -75,10 +75,7 @@ func (e *Election) advanceFailover(p *profile, r Record) Record {
 	case moves, mayFail:
 		return r.closed()
 	}
-	if top := v.top(); v.ManualFailback && r.Location != "" && (r.holds(v) || top == r.Location || r.Deposed.Has(top)) {
-		r.Top = top
-	}
-	r.Closed = 0
+	r.Top, r.Closed = r.nextTop(v), 0
 	return r
 }
 

@@ -128,3 +128,11 @@ func (r Record) deposed(v *View) Locations {
 
 // holds reports whether Location stays active although another has a better priority.
 func (r Record) holds(v *View) bool { return (r.Top != "" || v.ManualFailback) && v.index(r.Top) <= 0 }
+
+// nextTop returns Top for a location that stays active. It follows the plan unless a move to the new top is due.
+func (r Record) nextTop(v *View) routing.LocationName {
+	if top := v.top(); v.ManualFailback && r.Location != "" && (r.holds(v) || top == r.Location || r.Deposed.Has(top)) {
+		return top
+	}
+	return r.Top
+}

@@ -22,7 +22,26 @@ func (r *replica) reconfigure(wanted []election.Voter, now time.Time) error {
 	if wanted == nil || len(r.conf.GetVotersOutgoing()) > 0 || now.Sub(r.changedAt) < changeInterval {
 		return nil
 	}
-	var learners, voters []*pb.ConfChangeSingle
+	learners, voters := r.differences(wanted)
+	changes := learners
+	if changes == nil && r.learnersHaveLog() {
+		changes = voters
+	}
+	moved := func(v election.Voter) bool { return !slices.Contains(r.machine.Members, v) }
+	if changes == nil && voters == nil && slices.ContainsFunc(wanted, moved) { // to another location
+		changes = []*pb.ConfChangeSingle{{Type: pb.ConfChangeUpdateNode.Enum(), NodeId: &r.id}}
+	}
+	if changes == nil {
+		return nil
+	}
+	members, err := json.Marshal(wanted)
+	r.changedAt = now
+	_ = r.node.ProposeConfChange(&pb.ConfChangeV2{Changes: changes, Context: members}) // it is repeated if it is dropped
+	return err
+}
+
+// differences returns the changes of the learners and of the voters that lead to the wanted voters.
+func (r *replica) differences(wanted []election.Voter) (learners, voters []*pb.ConfChangeSingle) {
 	change := func(list *[]*pb.ConfChangeSingle, kind pb.ConfChangeType, id uint64) {
 		*list = append(*list, &pb.ConfChangeSingle{Type: &kind, NodeId: &id})
 	}
@@ -43,21 +62,7 @@ func (r *replica) reconfigure(wanted []election.Voter, now time.Time) error {
 			change(&voters, pb.ConfChangeRemoveNode, m.ID)
 		}
 	}
-	changes := learners
-	if changes == nil && r.learnersHaveLog() {
-		changes = voters
-	}
-	moved := func(v election.Voter) bool { return !slices.Contains(r.machine.Members, v) }
-	if changes == nil && voters == nil && slices.ContainsFunc(wanted, moved) { // to another location
-		change(&changes, pb.ConfChangeUpdateNode, r.id)
-	}
-	if changes == nil {
-		return nil
-	}
-	members, err := json.Marshal(wanted)
-	r.changedAt = now
-	_ = r.node.ProposeConfChange(&pb.ConfChangeV2{Changes: changes, Context: members}) // it is repeated if it is dropped
-	return err
+	return learners, voters
 }
 
 func (r *replica) learnersHaveLog() bool {
