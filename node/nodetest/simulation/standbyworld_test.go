@@ -38,13 +38,11 @@ const (
 func TestStandbyWorlds(t *testing.T) {
 	longtest.Mark(t)
 	seeds := []uint64{
-		2,   // without gateways, DNS must not return to a deposed location
-		3,   // the active location's cluster ports are blocked, and the majority is lost and returns
-		29,  // the nodes of a location are behind NAT without hairpinning
-		92,  // a node that starts must not give votes back to stopped nodes
-		116, // two rebuilt nodes must not take each other for the whole cluster
-		162, // exactly half of the locations are up, and one of them is rebuilt
-		169, // requests follow the database
+		1, 3, // a location that has missed writes could become active again
+		2,  // without gateways
+		17, // with a witness, requests follow the database
+		20, // the same in two locations
+		29, // new nodes must not found a group before they have met the restored one
 	}
 	if *simSeed > 0 || *simSeeds > 0 {
 		seeds = worldSeeds()
