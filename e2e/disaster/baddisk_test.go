@@ -14,7 +14,6 @@ import (
 
 	"meridian/admin/api"
 	"meridian/internal/testing/hosttest"
-	"meridian/node/state/election"
 )
 
 // failOverWithFullDisks restarts every node that knows of a failover before the deposed region returns.
@@ -68,9 +67,9 @@ func failOverWithoutSaving(t *testing.T, tr *activeTrial) {
 func postponeMovesWithHungDisks(t *testing.T, tr *activeTrial) {
 	nodes := append(tr.gateways(), tr.regions[2].nodes[0])
 	tr.moveData(t, nodes, func(dir string) { hosttest.MountOwnDisk(t, dir) })
-	// A restarted node may have been the leader, and an election needs disks. After a lease, the dry run shows that
+	// A restarted node may have been the leader, and an election needs disks. After a lease of 5 s, the dry run shows that
 	// there is a new one.
-	tr.wantStandby(t, 1, election.Lease)
+	tr.wantStandby(t, 1, 5*time.Second)
 	admin, from, to := nodes[0].admin(t), tr.regions[0].name, tr.regions[1].name
 	start, terms := time.Now(), api.ChangeOptions{Reason: "maintenance", Timeout: 20 * time.Second}
 	switchover := func(terms api.ChangeOptions) error {
