@@ -4,7 +4,6 @@ import (
 	"context"
 	"log/slog"
 	"maps"
-	"slices"
 	"sync"
 	"time"
 
@@ -53,8 +52,9 @@ type Options struct {
 type Tracker struct {
 	opts Options
 
-	collecting sync.Mutex       // held from taking flags until they are recorded
-	plans      []*snapshot.Live // those active since the last collection; guarded by collecting
+	collecting sync.Mutex            // held from taking flags until they are recorded
+	taken      []plandiff.TrafficKey // the flags that are not recorded yet; guarded by collecting
+	replaced   bool                  // a plan was replaced since the last collection; guarded by collecting
 
 	mu          sync.Mutex
 	last        map[plandiff.TrafficKey]time.Time
@@ -89,13 +89,24 @@ func (t *Tracker) Start() {
 	t.opts.Group.Every("traffic", collectEvery, func() { t.collectAndSave(saveEvery) })
 }
 
-// Follow keeps each plan for the next collection, by which time it may have been replaced.
+// Follow takes the flags of a plan that has been replaced. Keeping the plan until the next collection would keep
+// its client table in memory.
 func (t *Tracker) Follow(prev, next *snapshot.Live) {
-	if prev.GenerationOrNil() != next.Generation {
+	if prev != nil && prev.Generation != next.Generation {
 		t.collecting.Lock()
 		defer t.collecting.Unlock()
-		t.plans = append(t.plans, next)
+		t.takeAnswers(prev)
+		t.replaced = true
 	}
+}
+
+func (t *Tracker) takeAnswers(l *snapshot.Live) {
+	l.View.TakeUsed(
+		func(name routing.ProfileName) { t.taken = append(t.taken, plandiff.ProfileTraffic(name)) },
+		func(name dnswire.Name, rrtype uint16) {
+			t.taken = append(t.taken, plandiff.RecordTraffic(name, rrtype))
+		},
+	)
 }
 
 // collect takes the flags of the DNS answers and of the gateway.
@@ -106,16 +117,10 @@ func (t *Tracker) collect() {
 	if l == nil {
 		return
 	}
-	var keys, failed []plandiff.TrafficKey
-	samePlan := func(a, b *snapshot.Live) bool { return a.Generation == b.Generation }
-	plans := slices.CompactFunc(append(t.plans, l), samePlan)
-	for _, plan := range plans {
-		plan.View.TakeUsed(
-			func(name routing.ProfileName) { keys = append(keys, plandiff.ProfileTraffic(name)) },
-			func(name dnswire.Name, rrtype uint16) { keys = append(keys, plandiff.RecordTraffic(name, rrtype)) },
-		)
-	}
-	t.plans = []*snapshot.Live{l}
+	t.takeAnswers(l)
+	keys, replaced := t.taken, t.replaced
+	t.taken, t.replaced = nil, false
+	var failed []plandiff.TrafficKey
 	t.opts.APIs(func(api, operation string, worked bool) {
 		list := &failed
 		if worked {
@@ -125,7 +130,7 @@ func (t *Tracker) collect() {
 	})
 	now := time.Now()
 	t.record(now, keys, failed, t.opts.Listeners())
-	if len(plans) > 1 {
+	if replaced {
 		t.mu.Lock()
 		defer t.mu.Unlock()
 		t.planChanged = now

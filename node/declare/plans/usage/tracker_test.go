@@ -62,7 +62,9 @@ func TestIdleStandbyDoesNotHoldARepair(t *testing.T) {
 		tracker := New(o)
 		for _, event = range story {
 			if event == '|' {
+				prev := live
 				live = nodetest.Live(t, withAPI)
+				tracker.Follow(prev, live)
 			}
 			reply, _ = tracker.handleUsed(t.Context(), "", keys)
 		}
