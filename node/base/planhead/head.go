@@ -85,11 +85,12 @@ func (h Head) Version() intent.PlanVersion {
 // node announces the plan of its backup. The earliest head then wins, so that all nodes agree
 // on the primary.
 func (h Head) displaces(o Head) bool {
-	return cmp.Or(h.Version().Compare(o.Version()), o.At.Compare(h.At), o.restoredAt().Compare(h.restoredAt()), cmp.Compare(h.Writer, o.Writer)) > 0
+	return cmp.Or(h.Version().Compare(o.Version()), o.At.Compare(h.At), o.RestoredAt().Compare(h.RestoredAt()), cmp.Compare(h.Writer, o.Writer)) > 0
 }
 
 // restoredAt returns the zero time for an original head.
-func (h Head) restoredAt() time.Time { return cmp.Or(h.Restored, &Restoration{}).At }
+// RestoredAt is zero unless the plan comes from a backup.
+func (h Head) RestoredAt() time.Time { return cmp.Or(h.Restored, &Restoration{}).At }
 
 // Draft returns the head as a record.
 func (h Head) Draft() (cluster.Draft, error) {

@@ -103,7 +103,7 @@ func TestDeltasEqualWholeStatuses(t *testing.T) {
 }
 
 func TestCallsCarryOnlyChanges(t *testing.T) {
-	for _, c := range []struct{ changes, maxBytes int }{{0, 170}, {1, 450}} {
+	for _, c := range []struct{ changes, maxBytes int }{{0, 150}, {1, 400}} {
 		a, b := startExchangeNode(0), startExchangeNode(0)
 		for _, changes := range []int{200, c.changes} {
 			for i := range changes {

@@ -42,17 +42,20 @@ func membersOf(v members.View) (out []election.Member) {
 }
 
 // expectedNodes returns how many nodes cluster.join names, including this one. It may be too low, because a host
-// name may stand for this node or for several.
+// name may stand for this node or for several, and a node may have an address in each family.
 func (s *Service) expectedNodes() int {
 	self, _ := s.opts.Cluster.Directory().Node(intent.NodeID(s.opts.Cluster.ID()))
-	mayBeSelf := func(entry string) bool {
+	byFamily, namesSelf := map[int]int{}, self.PrivateStreams != ""
+	for _, entry := range s.opts.Join {
 		address, err := netip.ParseAddrPort(entry)
-		return err != nil || self.HasAddress(address.Addr()) || self.PrivateStreams != ""
+		byFamily[address.Addr().BitLen()]++
+		namesSelf = namesSelf || err != nil || self.HasAddress(address.Addr())
 	}
-	if slices.ContainsFunc(s.opts.Join, mayBeSelf) {
-		return len(s.opts.Join)
+	named := max(byFamily[0], byFamily[32], byFamily[128])
+	if namesSelf {
+		return named
 	}
-	return len(s.opts.Join) + 1
+	return named + 1
 }
 
 func peersOf(ids []election.NodeID, known []members.Registration) (out []gateway.Peer) {

@@ -121,8 +121,8 @@ func (o *outcome) describeObstacle(name routing.ProfileName, r *election.Result,
 		return fmt.Sprintf("%s is not served here, because its active location %s is out of contact, and may still be "+
 			"serving. %s", name, r.Location, takeoverAdvice(name, r, v))
 	case o.quorum.Locations == "":
-		return fmt.Sprintf("%s is not served here until the nodes have formed a voting group. For that, they must all run "+
-			"this release, and reach each other's cluster ports. %sTo serve it now, %s", name, last, activate)
+		return fmt.Sprintf("%s is not served here until the nodes have formed a voting group. For that, all those in "+
+			"cluster.join must run this release, and reach each other's cluster ports. %sTo serve it now, %s", name, last, activate)
 	}
 	return fmt.Sprintf("%s is not served here, because this node is out of contact with too many of the voters in %s, or "+
 		"they cannot write to their disks. %sIf they really are lost, %s%s",

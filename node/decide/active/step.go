@@ -28,7 +28,8 @@ func (s *Service) step(record func(*election.Election, time.Time)) outcome {
 	}
 	in := &stepInput{
 		Members: membersOf(s.opts.Cluster), Leaving: s.opts.Leaving(), ExpectedNodes: s.expectedNodes(),
-		live: l, known: s.opts.Cluster.Known(), backends: map[routing.ProfileName]pipeline.Readiness{},
+		FirstPlan: l.Version.Term <= 1 && l.Version.Seq <= 1,
+		live:      l, known: s.opts.Cluster.Known(), backends: map[routing.ProfileName]pipeline.Readiness{},
 	}
 	for _, id := range l.SingleActiveProfiles() {
 		name := l.Service.Plan.Profiles[id].Name

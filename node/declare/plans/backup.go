@@ -63,6 +63,10 @@ func (s *Snapshot) Restore(ctx context.Context, state *statefile.Dir, records *r
 	if err := planstore.Verify(s.Plan, s.Head.Version()); err != nil {
 		return err
 	}
+	now := time.Now().UTC()
+	if last := len(s.History) - 1; last >= 0 {
+		s.History[last].RestoredAt = now
+	}
 	err := errors.Join(
 		planstore.Restore(state, s.Head.Version(), s.Plan, s.History),
 		state.SaveJSON(fileBlob, knownFile{Restored: true}),
@@ -71,7 +75,7 @@ func (s *Snapshot) Restore(ctx context.Context, state *statefile.Dir, records *r
 		return err
 	}
 	h := s.Head
-	h.Restored = &planhead.Restoration{Committer: h.Committer(), At: time.Now().UTC()}
+	h.Restored = &planhead.Restoration{Committer: h.Committer(), At: now}
 	h.Writer, h.Source = records.ID(), headText(cmp.Or(file, "api"))
 	draft, err := h.Draft()
 	if err == nil {

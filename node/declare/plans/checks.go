@@ -71,6 +71,9 @@ func exceptBypassed(failed []safety.Violation, bypass []string) []safety.Violati
 	return slices.DeleteFunc(slices.Clone(failed), func(v safety.Violation) bool { return slices.Contains(bypass, v.Rule) })
 }
 
+// catchUpAfterRestore is how long a change may be one that was first made after the backup.
+const catchUpAfterRestore = 30 * 24 * time.Hour
+
 // checkEffectOnTraffic runs the safety checks that do not concern DNSSEC.
 func (ck *checker) checkEffectOnTraffic(ctx context.Context, before *snapshot.Live, g *snapshot.Generation,
 	bypass []string, dryRun bool,
@@ -78,6 +81,10 @@ func (ck *checker) checkEffectOnTraffic(ctx context.Context, before *snapshot.Li
 	dangers := safety.Check(before, g, ck.o.Held(), ck.shifts.LastMinute(time.Now()))
 	if before == nil {
 		return dangers
+	}
+	isRecentRestore := func(e planstore.Entry) bool { return time.Since(e.RestoredAt) < catchUpAfterRestore }
+	if slices.ContainsFunc(ck.history.Entries(), isRecentRestore) {
+		dangers = append(dangers, safety.CheckAfterRestore(before, g)...)
 	}
 	if before.Provisional() {
 		bypass = append(slices.Clip(bypass), catalogue.CheckLiveTraffic)

@@ -507,15 +507,20 @@ func TestSingleActiveStartsAfreshAfterAPlanWithoutIt(t *testing.T) {
 	})
 }
 
+// addShop adds a second profile with singleActive to the file, and waits for the result.
+func (a *activeWorld) addShop() {
+	a.editDocument("\nprofiles:\n", fmt.Sprintf("\nprofiles:\n  - {name: shop, trafficRoutingMethod: Priority, singleActive: true, "+
+		"endpoints: [{name: a, location: %s}, {name: b, location: %s}]}\n", simLocations()[0], simLocations()[1]))
+	time.Sleep(time.Minute)
+}
+
 func TestNewProfileMustNotStartAtTheStandbysOfAnother(t *testing.T) {
 	longtest.MarkUnlessRace(t)
 	inActiveWorld(t, gatewayWorld(3, world.Flat), "", func(a *activeWorld) {
 		a.disablePreferred()
 		a.expect("failover", 10*time.Second, "0?1")
 		a.execute(world.Command{Region: standbyRegion, Args: []string{"location", "enable", simLocations()[0]}})
-		a.editDocument("\nprofiles:\n", fmt.Sprintf("\nprofiles:\n  - {name: shop, trafficRoutingMethod: Priority, singleActive: true, "+
-			"endpoints: [{name: a, location: %s}, {name: b, location: %s}]}\n", simLocations()[0], simLocations()[1]))
-		time.Sleep(time.Minute)
+		a.addShop()
 		a.expectAdvice(preferredRegion, "shop would start in "+simLocations()[preferredRegion])
 	})
 }
@@ -552,6 +557,22 @@ func TestSingleActiveRebuiltNodeVotes(t *testing.T) {
 	})
 }
 
+func TestRebuiltLocationsWaitForTheWitness(t *testing.T) {
+	longtest.MarkUnlessRace(t)
+	inActiveWorld(t, gatewayWorld(3, world.Flat), "", func(a *activeWorld) {
+		a.kill(preferredRegion)
+		a.expect("crash", 20*time.Second, "0?1")
+		a.kill(standbyRegion)
+		a.partition(witnessRegion, preferredRegion, standbyRegion)
+		for _, region := range []int{preferredRegion, standbyRegion} {
+			a.check(os.RemoveAll(a.dataDir(region)))
+			a.start(region)
+		}
+		a.expect("rebuild without the witness", 2*time.Minute, "1?")
+		a.expectAdvice(standbyRegion, "meridian profile activate www LOCATION")
+	})
+}
+
 func TestRestoredClusterWaitsForAnOperator(t *testing.T) {
 	longtest.MarkUnlessRace(t)
 	inActiveWorld(t, gatewayWorld(3, world.Flat), "", func(a *activeWorld) {
@@ -577,6 +598,8 @@ func TestRestoredClusterWaitsForAnOperator(t *testing.T) {
 		a.check(a.activate(a.serving(standbyRegion), standbyRegion))
 		a.expect("activation", 5*time.Second, "1")
 		a.expectNoFailures("restored cluster", 5*time.Second, "1")
+		a.addShop()
+		a.expectAdvice(preferredRegion, "does not say where shop was last active")
 	})
 }
 

@@ -29,7 +29,7 @@ type Election struct {
 	lapsed            []routing.ProfileName // see findLapsed
 	leaving           bool
 	incomplete        bool      // it knows fewer nodes than expected
-	lone              bool      // those are also all in its own location
+	lone              bool      // those are also all in its own location, or the cluster may be new
 	settled           bool      // see Settled
 	byMajority        bool      // of state
 	majorityAt        time.Time // when this node last got a lease after having none
@@ -82,6 +82,8 @@ type Input struct {
 
 	Leaving       bool
 	ExpectedNodes int // the number that the node file names
+	// FirstPlan is true if the plan has never changed, as in a cluster whose nodes in contact were all rebuilt.
+	FirstPlan bool
 }
 
 // New returns the Election of a node that starts.
@@ -101,7 +103,8 @@ func (e *Election) Step(in *Input) map[routing.ProfileName]Result {
 	e.now, e.replica, e.leaving = in.Now, in.Replica, in.Leaving
 	e.setMembers(in.Members)
 	e.incomplete = len(e.members) < in.ExpectedNodes
-	e.lone = e.incomplete && !e.anyMember(func(m Member) bool { return m.Location != e.self.Location })
+	elsewhere := func(m Member) bool { return m.Location != e.self.Location }
+	e.lone = e.incomplete && (in.FirstPlan || !e.anyMember(elsewhere))
 	e.advanceTo(in.Replica.State)
 	if r := &in.Replica; r.State.Group == e.state.Group && e.state.Index >= r.ReadIndex {
 		e.leaseUntil = latest(e.leaseUntil, r.LeaseUntil)

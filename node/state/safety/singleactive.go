@@ -6,9 +6,24 @@ import (
 	"strings"
 
 	"meridian/configs"
+	"meridian/internal/catalogue"
 	"meridian/node/state/snapshot"
 	"meridian/routing"
 )
+
+// CheckAfterRestore holds a plan that gives a profile singleActive. The cluster may have had that profile after
+// its backup was made, so the preferred location may be stale.
+func CheckAfterRestore(before *snapshot.Live, g *snapshot.Generation) (out []Violation) {
+	for _, id := range g.SingleActiveProfiles() {
+		name := g.Service.Plan.Profiles[id].Name
+		if _, known := before.Active[name]; !known && !g.FollowsPrimary(name) {
+			out = append(out, Violation{catalogue.CheckExclusion, fmt.Sprintf("the cluster was restored from a backup that "+
+				"does not say where %s was last active. Give the location with the latest data the best priority, and "+
+				"apply the plan with --bypass exclusion", name)})
+		}
+	}
+	return out
+}
 
 // secondWriters describes the profiles that get singleActive, and would start in a location whose backends are
 // a standby for another such profile. It does not name that one, which may belong to another team.

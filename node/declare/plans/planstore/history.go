@@ -72,6 +72,7 @@ type Entry struct {
 	Superseded bool               `json:"superseded,omitempty"` // the newest plan does not descend from it
 	Resolved   bool               `json:"resolved,omitempty"`   // an operator has restored or dismissed it
 	Reapplied  bool               `json:"reapplied,omitempty"`  // see planhead.Head
+	RestoredAt time.Time          `json:"restoredAt,omitzero"`  // when the cluster got it from a backup
 }
 
 func (p Entry) Version() intent.PlanVersion {
@@ -123,6 +124,7 @@ func (hs *History) EntryFor(h planhead.Head) Entry {
 	return Entry{
 		Term: h.Term, Seq: h.Seq, Hash: h.Hash, At: h.At, By: h.By, Reason: h.Reason, Writer: hs.o.NameOf(h.Committer()),
 		WriterID: h.Committer(), Parent: h.Parent, Standalone: !hs.o.Clustered, Reapplied: h.Reapplied,
+		RestoredAt: h.RestoredAt(),
 	}
 }
 
