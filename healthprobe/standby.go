@@ -20,17 +20,28 @@ const (
 	standbySpacing = 2 * time.Second
 )
 
-// AllowStandby sets the targets that may go on standby. One that leaves standby is probed immediately.
-func (m *Monitor) AllowStandby(allowed map[TargetID]bool) {
+// Pace says how many of its scheduled probes a target gets while it passes them.
+type Pace int
+
+// The paces.
+const (
+	EveryProbe Pace = iota
+	EveryOtherProbe
+	Standby
+)
+
+// SetPaces sets the pace of all targets. One that leaves standby is probed immediately.
+func (m *Monitor) SetPaces(paces map[TargetID]Pace) {
 	now := time.Now()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, w := range m.watches.sorted {
-		w.allowStandby(allowed[w.target.ID], now)
+		w.pace = paces[w.target.ID]
+		w.allowStandby(w.pace == Standby, now)
 	}
 }
 
-// allowStandby is AllowStandby for one target. The lock is held.
+// allowStandby lets a target go on standby, or ends that. The lock is held.
 func (w *watch) allowStandby(allowed bool, now time.Time) {
 	if allowed {
 		w.standbyFrom = cmp.Or(w.standbyFrom, now.Add(standbyDelay))
@@ -52,6 +63,10 @@ func (w *watch) onStandby() bool {
 	if !w.reached {
 		return w.tracker.votesDown() || w.trouble.Reason.blind()
 	}
+	return w.passes()
+}
+
+func (w *watch) passes() bool {
 	return w.tracker.health == routing.Up && w.last.OK() && w.trouble.Reason == "" && !w.suspected()
 }
 
@@ -69,12 +84,11 @@ func (w *watch) suspected() bool {
 func (m *Monitor) skipsSlot(w *watch) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if !w.onStandby() {
-		return false
+	if w.skipped++; !w.onStandby() {
+		return w.pace == EveryOtherProbe && w.skipped%2 == 0 && w.passes()
 	}
 	t := &w.target
 	slots := max(standbySlots, len(m.watches.byID)*int(standbySpacing)/int(t.Check.Interval))
 	phase := mix(TargetHash(TargetID(m.opt.Node) + cmp.Or(t.Shared, t.ID)))
-	w.skipped++
 	return (phase+w.skipped)%uint64(slots) != 0
 }

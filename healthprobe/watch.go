@@ -43,8 +43,9 @@ type watch struct {
 
 	standbyFrom time.Time // a probe from this time on can begin the standby; zero if that is not allowed
 	resumed     time.Time // when the standby was last ended
-	skipped     uint64    // counts the slots on standby
-	confirming  bool      // a failed or slow probe is being repeated
+	skipped     uint64    // counts the slots that may be skipped
+	pace        Pace
+	confirming  bool // a failed or slow probe is being repeated
 
 	counted census // what it adds to watchSet.census
 

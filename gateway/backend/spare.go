@@ -8,13 +8,12 @@ import (
 // spareAfter is how long a request keeps a backend in use, and a failed one keeps it in doubt.
 const spareAfter = time.Minute
 
-// Spares returns the names of the pool members that this gateway does not expect to need. They have had no
-// recent requests, and each of their pools prefers two groups whose members all work: the one in use, and the
-// next in the failover order.
-func (b *Backends) Spares(now time.Time) map[string]bool {
+// Spares says for the pool members without recent requests how many groups each of their pools prefers, counting
+// only those whose members all work. It is 1 for the next in the failover order.
+func (b *Backends) Spares(now time.Time) map[string]int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	spare := make(map[string]bool, len(b.Live().endpoints))
+	spare := make(map[string]int, len(b.Live().endpoints))
 	for _, t := range b.Live().targets {
 		if t.pool != nil {
 			t.pool.markSpares(spare, now)
@@ -29,13 +28,18 @@ func (b *Backends) Spares(now time.Time) map[string]bool {
 	return spare
 }
 
-// markSpares records which members p does not need. Those that may be private are no use for a failover.
-func (p *pool) markSpares(spare map[string]bool, now time.Time) {
+// markSpares records how far p is from needing each member. Those that may be private are no use for a failover.
+func (p *pool) markSpares(spare map[string]int, now time.Time) {
 	working := 0
 	for i, g := range p.groups {
 		for _, m := range g.members {
-			soFar, seen := spare[m.name]
-			spare[m.name] = (working > 1 || working == 1 && m.probes.unreached.Load()) && (soFar || !seen)
+			ahead := working
+			if m.probes.unreached.Load() {
+				ahead *= 2
+			}
+			if soFar, seen := spare[m.name]; !seen || ahead < soFar {
+				spare[m.name] = ahead
+			}
 		}
 		if (i == 0 || working > 0) && !slices.ContainsFunc(g.members, func(m *member) bool { return m.inDoubt(now) }) {
 			working++

@@ -20,7 +20,7 @@ func TestSpares(t *testing.T) {
 	s := build(t, all, f.config)
 	expect := func(when string, later time.Duration, want bool) {
 		t.Helper()
-		if got := all.Spares(time.Now().Add(later)); got["a"] || got["next"] || got["b"] != want || got["c"] {
+		if got := all.Spares(time.Now().Add(later)); got["a"] > 0 || got["next"] > 1 || got["b"] > 1 != want || got["c"] > 0 {
 			t.Errorf("%s: got %v, want b %t and no others", when, got, want)
 		}
 	}

@@ -88,7 +88,6 @@ func (h Head) displaces(o Head) bool {
 	return cmp.Or(h.Version().Compare(o.Version()), o.At.Compare(h.At), o.RestoredAt().Compare(h.RestoredAt()), cmp.Compare(h.Writer, o.Writer)) > 0
 }
 
-// restoredAt returns the zero time for an original head.
 // RestoredAt is zero unless the plan comes from a backup.
 func (h Head) RestoredAt() time.Time { return cmp.Or(h.Restored, &Restoration{}).At }
 

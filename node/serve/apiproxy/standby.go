@@ -19,7 +19,7 @@ const reportOverdue = 2 * time.Second
 // updateStandby leaves the backends that this gateway does not need to the gateways of their own locations,
 // as long as all of those can use them. If none can, pools avoid a backend until it passes a probe from here.
 func (s *Server) updateStandby(now time.Time) {
-	allowed, failed := make(map[healthprobe.TargetID]bool, s.probeCount.Load()), map[string]bool{}
+	paces, failed := make(map[healthprobe.TargetID]healthprobe.Pace, s.probeCount.Load()), map[string]bool{}
 	if l := s.opts.Live(); l != nil && s.opts.Peers != nil {
 		reports, spare, direct := s.unusableElsewhere(l, now), s.pipeline.BackendState().Spares(now), namedDirectly(l.Service)
 		for i, key := range l.Index.Backends {
@@ -28,13 +28,15 @@ func (s *Server) updateStandby(now time.Time) {
 			switch {
 			case len(gateways) == 0:
 			case !slices.ContainsFunc(gateways, func(unusable map[string]bool) bool { return unusable[key] }):
-				allowed[healthprobe.TargetID(b.Name)] = spare[b.Name] && !direct[key]
+				if !direct[key] {
+					paces[healthprobe.TargetID(b.Name)] = min(healthprobe.Pace(spare[b.Name]), healthprobe.Standby)
+				}
 			case !slices.ContainsFunc(gateways, func(unusable map[string]bool) bool { return !unusable[key] }):
 				failed[b.Name] = !s.pipeline.Backends().Lost(b.Name) // a real loss would not be reported
 			}
 		}
 	}
-	s.probes.AllowStandby(allowed)
+	s.probes.SetPaces(paces)
 	if before := s.failed.Swap(&failed); before != nil && !maps.Equal(*before, failed) {
 		s.FollowProbes()
 	}
