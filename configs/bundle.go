@@ -34,6 +34,9 @@ type Bundle struct {
 	Document []byte // canonical JSON; nil if the document has errors
 	Files    []File // sorted by name
 	Hash     string // SHA-256 of Document and Files, in hex; a migrated plan keeps the one that it was stored with
+	// Partial is true for the file of a team, which has only the lists that an included file may have. Its other
+	// keys are placeholders, so it must be merged into a plan before it is compiled.
+	Partial bool
 
 	stored         *storedBundle // the content that has Hash, if that is not Document and Files
 	formerDocument []byte        // what early releases encoded instead of Document, if that differs
@@ -66,12 +69,15 @@ type Bundle struct {
 // be inside its directory. If the document cannot be parsed, the error is of type
 // Problems. All other problems are reported by Compile, so that the user sees them
 // together.
-func LoadBundle(name string) (*Bundle, error) {
+func LoadBundle(name string) (*Bundle, error) { return LoadSource("", name) }
+
+// LoadSource is like LoadBundle, but also accepts the file of a team if zone is not empty. See Bundle.Partial.
+func LoadSource(zone, name string) (*Bundle, error) {
 	data, err := yamldoc.ReadFile(name)
 	if err != nil {
 		return nil, fmt.Errorf("reading service document: %w", err)
 	}
-	return newBundle(filepath.Dir(name), name, data, func(file string) ([]byte, error) {
+	return newBundle(zone, filepath.Dir(name), name, data, func(file string) ([]byte, error) {
 		return textfile.ReadInside(filepath.Dir(name), filepath.FromSlash(file), MaxBundle)
 	})
 }
@@ -80,15 +86,27 @@ func LoadBundle(name string) (*Bundle, error) {
 // each file that the document refers to. name appears in problems. Errors are as for
 // LoadBundle.
 func NewBundle(name string, data []byte, read func(file string) ([]byte, error)) (*Bundle, error) {
-	return newBundle("", name, data, read)
+	return NewSource("", name, data, read)
 }
 
-func newBundle(dir, name string, data []byte, read func(file string) ([]byte, error)) (*Bundle, error) {
+// NewSource is to NewBundle what LoadSource is to LoadBundle.
+func NewSource(zone, name string, data []byte, read func(file string) ([]byte, error)) (*Bundle, error) {
+	return newBundle(zone, "", name, data, read)
+}
+
+func newBundle(zone, dir, name string, data []byte, read func(file string) ([]byte, error)) (*Bundle, error) {
 	r := yamldoc.Parse(name, data)
 	if r.Root == nil {
 		return nil, r.Sorted()
 	}
-	return (&Bundle{r: r, dir: dir}).load(read)
+	b := &Bundle{r: r, dir: dir, Partial: zone != "" && r.Root.HasOnlyLists()}
+	if b.Partial {
+		required := yamldoc.Parse(name, fmt.Appendf(nil, "{name: partial, zone: %q, nameServers: [{name: partial}]}", zone))
+		for _, key := range []string{"name", "zone", "nameServers"} {
+			r.Root.Set(key, required.Root.Lookup(key))
+		}
+	}
+	return b.load(read)
 }
 
 // Successor is like NewBundle for a JSON document that a program has written. It reuses the unchanged parts

@@ -86,10 +86,13 @@ type PlanProblem struct {
 
 // Bundle is a whole plan: the service document and the files it names.
 type Bundle struct {
-	Version  *PlanVersion `json:"version,omitempty" doc:"Version of the plan. It is ignored in requests"`
+	Version  *PlanVersion `json:"version,omitempty" doc:"Version of the plan. In a request, the plan from which the document was exported"`
 	Document string       `json:"document" minLength:"1" redact:"no" doc:"The service document. Requests can use YAML or JSON, and responses use canonical JSON"`
 	Name     string       `json:"name,omitempty" maxLength:"255" doc:"File name to use in error messages" example:"service.yaml"`
 	Files    List[File]   `json:"files,omitempty" nullable:"false" maxItems:"10000"`
+
+	Source    string       `json:"source,omitempty" maxLength:"255" doc:"Name under which the document is remembered, so that the next request applies only what has changed in it. Default: name"`
+	Overwrite List[string] `json:"overwrite,omitempty" nullable:"false" maxItems:"1000" doc:"Objects for which the document takes precedence over the changes of others, such as backend/pay-eu, or all"`
 }
 
 // File is a file that a plan refers to.
@@ -128,6 +131,8 @@ type PlanEntry struct {
 	Serving bool        `json:"serving" doc:"Whether the plan is active on this node"`
 	Bytes   int         `json:"bytes" doc:"Size of the service document and its files"`
 
+	Objects []string `json:"objects,omitempty" doc:"The first 100 objects that the plan changed" example:"backend/pay-eu"`
+
 	Parent     *PlanVersion `json:"parent,omitempty" doc:"The plan that this one replaced; absent for the first plan and for plans written by earlier releases"`
 	Superseded bool         `json:"superseded,omitempty" doc:"Whether the plan was accepted and then dropped, because a promoted node continued from an earlier plan"`
 	Restore    string       `json:"restore,omitempty" doc:"Command that restores a superseded plan; absent once it is restored or dismissed"`
@@ -146,7 +151,29 @@ type PlanDiff struct {
 	Document string        `json:"document" redact:"no" doc:"Unified diff of the service documents, and of the names and checksums of their files"`
 }
 
-// PlanOrder is a request to replace the plan.
+// OverwriteAll in Bundle.Overwrite stands for every object that the document has, or had when it was last applied.
+const OverwriteAll = "all"
+
+// DocumentDiff compares a document with the active plan.
+type DocumentDiff struct {
+	Version PlanVersion      `json:"version" doc:"The active plan"`
+	Zone    string           `json:"zone"`
+	Changes List[ObjectDiff] `json:"changes" nullable:"false" doc:"What applying the document would change"`
+	Drift   List[ObjectDiff] `json:"drift" nullable:"false" doc:"What was changed outside the document, and would be kept"`
+	Pulled  Bundle           `json:"pulled" doc:"The document with the drift. It has the conflicts only if overwrite names them"`
+}
+
+// ObjectDiff is an object that differs between a document and the active plan.
+type ObjectDiff struct {
+	Object   string     `json:"object" example:"backend/pay-eu"`
+	Action   string     `json:"action" enum:"added,changed,removed"`
+	Document string     `json:"document,omitempty" redact:"no" doc:"The object in the document, as JSON, or the checksum of a file"`
+	Plan     string     `json:"plan,omitempty" redact:"no" doc:"The object in the plan"`
+	Conflict bool       `json:"conflict,omitempty" doc:"Whether the document has changed it too, and would be refused"`
+	Change   *PlanEntry `json:"change,omitempty" doc:"For drift, the plan that last changed the object, if that is known"`
+}
+
+// PlanOrder is a request to apply a document.
 type PlanOrder struct {
 	Plan   Bundle       `json:"plan"`
 	Reason string       `json:"reason,omitempty" maxLength:"1024"`
@@ -162,6 +189,13 @@ const PreviousPlan = "previous"
 // RollbackOrder is a request to roll back to an earlier plan.
 type RollbackOrder struct {
 	To     string       `json:"to" minLength:"1" maxLength:"64" doc:"Version, as term.seq.hash12 or seq, or previous to undo the latest change" example:"41"`
+	Reason string       `json:"reason" minLength:"1" maxLength:"1024"`
+	Bypass List[string] `json:"bypass,omitempty" nullable:"false" maxItems:"8"`
+}
+
+// UndoRequest is a request to revert one change.
+type UndoRequest struct {
+	Change string       `json:"change" minLength:"1" maxLength:"64" doc:"ID of the change, or the version of the plan that it made" example:"plan-1.42.0123456789ab"`
 	Reason string       `json:"reason" minLength:"1" maxLength:"1024"`
 	Bypass List[string] `json:"bypass,omitempty" nullable:"false" maxItems:"8"`
 }

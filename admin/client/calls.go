@@ -392,7 +392,17 @@ func (c *Client) CheckPlan(ctx context.Context, b api.Bundle) (api.PlanCheck, er
 	return doJSON[api.PlanCheck](ctx, c, call{method: http.MethodPost, path: "/v1/plan/check", body: b})
 }
 
-// PutPlan replaces the plan. Unless version is empty, the request fails if it is not
+// CompareDocument says what a document would change, and what others have changed outside it.
+func (c *Client) CompareDocument(ctx context.Context, b api.Bundle) (api.DocumentDiff, error) {
+	return doJSON[api.DocumentDiff](ctx, c, call{method: http.MethodPost, path: "/v1/plan/compare", body: b})
+}
+
+// UndoChange reverts one change of the plan, and keeps the later ones.
+func (c *Client) UndoChange(ctx context.Context, id string, t api.ChangeOptions) (api.Change, error) {
+	return c.change(ctx, http.MethodPost, "/v1/plan/undo", api.UndoRequest{Change: id, Reason: t.Reason, Bypass: t.Bypass}, t)
+}
+
+// PutPlan applies a document. Unless version is empty, the request fails if it is not
 // the PlanVersion.Text of the active plan.
 func (c *Client) PutPlan(ctx context.Context, b api.Bundle, version string, t api.ChangeOptions) (api.Change, error) {
 	req := call{method: http.MethodPut, path: "/v1/plan", body: api.PlanOrder{Plan: b, Reason: t.Reason, Bypass: t.Bypass}}

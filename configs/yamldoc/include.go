@@ -8,9 +8,15 @@ import (
 	"strings"
 )
 
-// includableLists returns the keys that an included file may have.
-func includableLists() []string {
+// IncludableLists returns the keys that an included file may have.
+func IncludableLists() []string {
 	return []string{"profiles", "hostnames", "backends", "apis", "namedValues", "fragments", "products", "listeners", "clientCertificates", "drills", "notifications"}
+}
+
+// HasOnlyLists reports whether a document has keys, and only those that an included file may have.
+func (v *Value) HasOnlyLists() bool {
+	isOther := func(k key) bool { return !slices.Contains(IncludableLists(), k.name) }
+	return len(v.keys) > 0 && !slices.ContainsFunc(v.keys, isOther)
 }
 
 // MergeFile merges one included file, and returns its number of values.
@@ -26,8 +32,8 @@ func (r *Report) MergeFile(src *Source) (values int) {
 		values = file.Root.SetFile(src)
 		for i, k := range file.Root.keys {
 			switch v, own := file.Root.Items[i], r.Root.Lookup(k.name); {
-			case !slices.Contains(includableLists(), k.name):
-				file.failAt(k.pos, Top(k.name), "an included file can have only the keys %s", strings.Join(includableLists(), ", "))
+			case !slices.Contains(IncludableLists(), k.name):
+				file.failAt(k.pos, Top(k.name), "an included file can have only the keys %s", strings.Join(IncludableLists(), ", "))
 			case v.Shape != List:
 				file.Fail(Top(k.name), "is %s, but must be a list", v.Shape)
 			case own == nil:
@@ -85,7 +91,7 @@ func (r *Report) unmerged(text string, withFile bool) string {
 	return regexp.MustCompile(`[\w.]+\[\d+\]`).ReplaceAllStringFunc(text, func(entry string) string {
 		p := ParsePath(entry)
 		v, exact := r.Root.Find(p)
-		if !exact || entry[0] == '.' || p.Up == nil || !slices.Contains(includableLists(), p.Up.String()) {
+		if !exact || entry[0] == '.' || p.Up == nil || !slices.Contains(IncludableLists(), p.Up.String()) {
 			return entry
 		}
 		p.Index -= slices.IndexFunc(r.Root.Lookup(p.Up.Name).Items, func(item *Value) bool { return item.Pos.File == v.Pos.File })
