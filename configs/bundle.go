@@ -157,10 +157,13 @@ func (b *Bundle) decode(read func(file string) ([]byte, error)) error {
 	if r.Root.Lookup("include") != nil {
 		b.mergeIncludes(read)
 	}
+	if r.Root.Lookup("services") != nil {
+		b.expandServices()
+	}
 	b.addMarker()
 	yamldoc.Decode(r.Root, &b.doc, r, nil)
 	CheckEdition(r, b.doc.Edition)
-	b.doc.Include = nil
+	b.doc.Include, b.doc.Services = nil, nil
 	b.mergeRegionKeys()
 	b.readFiles(read)
 	if r.Failed() {

@@ -8,6 +8,7 @@
 // A file passes through these stages:
 //
 //	bytes ─► YAML tree with positions (yamldoc.Parse), merged with included files (include.go)
+//	      ─► the same tree with the objects of each entry of services (services.go)
 //	      ─► document structs, with types and ranges checked (yamldoc.Decode)
 //	      ─► Bundle (bundle.go)
 //	Bundle ─► Service, with names and references checked (compile.go)

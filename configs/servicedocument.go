@@ -59,6 +59,9 @@ type ServiceDocument struct {
 	// Values for the keys that a profile does not set, however the profile was created. They take
 	// precedence over the built-in defaults.
 	ProfileDefaults ProfileDefaultsDocument `json:"profileDefaults,omitzero"`
+	// Services behind the gateways, in short form. Each one stands for a profile, its backends, a pool, an API
+	// and host names. To set other keys of one of those objects, list it by name in the same file.
+	Services []ShortServiceDocument `json:"services,omitempty" rule:"items=1000"`
 	// Traffic profiles. Each one defines a DNS name in the zone and the routing method that
 	// chooses its answer.
 	Profiles []ProfileDocument `json:"profiles,omitempty" rule:"items=10000"`
@@ -95,6 +98,33 @@ type ServiceDocument struct {
 	Notifications []NotificationDocument `json:"notifications,omitempty" rule:"items=50"`
 	// Single sign-on and identity tokens for the admin API.
 	Access AccessDocument `json:"access,omitzero"`
+}
+
+// ShortServiceDocument is a service behind the gateways.
+type ShortServiceDocument struct {
+	// Name of the service's profile, pool and API. Clients look up this name in the zone.
+	Name string `json:"name" rule:"required,length=253"`
+	// Servers that the gateways forward requests to. They become backends with names such as pay-euwest1-backend1.
+	Backends []ShortBackendDocument `json:"backends" rule:"required,items=30"`
+	// Path of the backends' health check. Default: that of a backend's probe.
+	HealthPath string `json:"healthPath,omitempty" rule:"length=2048"`
+	// Set to TCP for a health check that only connects. Default: the scheme of each backend's URL.
+	HealthProtocol string `json:"healthProtocol,omitempty" rule:"enum=TCP"`
+	// How a region is chosen for each client. Priority follows the order of backends. Default: Performance.
+	TrafficRoutingMethod string `json:"trafficRoutingMethod,omitempty" rule:"enum=Performance|Priority|Weighted"`
+	// Further host names of the service, which you point to its name with CNAME records.
+	Hostnames []string `json:"hostnames,omitempty" rule:"items=99"`
+}
+
+// ShortBackendDocument is a server of a service.
+type ShortBackendDocument struct {
+	// Location of the server. If the location sets an id, use that.
+	Region string `json:"region" rule:"required,length=255"`
+	// URL of the server, such as http://10.0.0.5:8080.
+	URL string `json:"url" rule:"required,length=2000"`
+	// Set to kubernetes if the URL names a Kubernetes Service. If all regions list the same Service, it
+	// becomes one backend without a region, with a name such as pay-service1.
+	Resolve string `json:"resolve,omitempty" rule:"enum=kubernetes"`
 }
 
 // NameServerDocument is one name server of the zone.

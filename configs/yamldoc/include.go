@@ -10,7 +10,10 @@ import (
 
 // IncludableLists returns the keys that an included file may have.
 func IncludableLists() []string {
-	return []string{"profiles", "hostnames", "backends", "apis", "namedValues", "fragments", "products", "listeners", "clientCertificates", "drills", "notifications"}
+	return []string{
+		"services", "profiles", "hostnames", "backends", "apis", "namedValues", "fragments", "products",
+		"listeners", "clientCertificates", "drills", "notifications",
+	}
 }
 
 // HasOnlyLists reports whether a document has keys, and only those that an included file may have.
@@ -78,6 +81,9 @@ func (v *Value) SetFile(src *Source) int {
 // ProblemAt returns a problem in the file that a position belongs to.
 func (r *Report) ProblemAt(at Pos, name, message string) Problem {
 	src := r.SourceOf(at)
+	if r.origins != nil {
+		name, message = r.underived(name), r.underived(message)
+	}
 	if r.Root != nil && r.Root.Lookup("include") != nil {
 		name, message = r.unmerged(name, false), r.unmerged(message, true)
 	}

@@ -72,7 +72,8 @@ type Report struct {
 	Src      *Source
 	Root     *Value // nil until the document is parsed
 	Problems Problems
-	seen     map[string]bool // paths that have an error
+	seen     map[string]bool  // paths that have an error
+	origins  map[*Value]*Path // see Derive
 	errors   tally
 	warnings tally
 }
@@ -282,6 +283,14 @@ func (r *Report) Sorted() Problems {
 	slices.SortStableFunc(out, func(a, b Problem) int {
 		return cmp.Or(cmp.Compare(file(a), file(b)), cmp.Compare(a.Line, b.Line), cmp.Compare(a.Column, b.Column))
 	})
+	if r.origins != nil { // one mistake can affect several derived values
+		seen := map[Problem]bool{}
+		out = slices.DeleteFunc(out, func(p Problem) (repeated bool) {
+			p.Message = ""
+			repeated, seen[p] = seen[p], strings.HasPrefix(p.Path, "services[")
+			return repeated
+		})
+	}
 	if r.errors.dropped+r.warnings.dropped > 0 {
 		last := out[len(out)-1]
 		last.Path, last.Warning = "", r.errors.dropped == 0

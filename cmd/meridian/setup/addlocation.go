@@ -109,7 +109,7 @@ func (p *planOutline) poolOf(service string) string {
 	}
 	first := service == "" || p.isGatewayProfile(service)
 	for _, a := range p.APIs {
-		if strings.EqualFold(a.Name, poolName(cmp.Or(p.profile(service).Name, service))) || first && (a.Name == "default" || len(p.APIs) == 1) {
+		if strings.EqualFold(a.Name, configs.PoolName(cmp.Or(p.profile(service).Name, service))) || first && (a.Name == "default" || len(p.APIs) == 1) {
 			return a.Backend
 		}
 	}

@@ -7,8 +7,10 @@ import (
 	"slices"
 	"strings"
 
+	"meridian/admin/api"
 	"meridian/cmd/meridian/output"
 	"meridian/configs"
+	"meridian/node"
 )
 
 // ServiceAdd holds the flags of `meridian service add`.
@@ -33,23 +35,20 @@ func (s *ServiceAdd) Build(x *Addition, name string) error {
 	if err := s.findSites(&x.plan); err != nil {
 		return err
 	}
-	profile := object{"trafficRoutingMethod": s.Method, "endpoints": s.endpoints()}
-	x.create("profile", name, profile)
 	hosts := []string{x.plan.host(name)}
 	for _, host := range s.Hostnames {
 		host = strings.TrimSuffix(host, ".")
 		hosts = append(hosts, host)
-		x.create("hostname", host, object{"dns": "cname", "profile": name})
 		if isLikelyApex(host, x.plan.Zone) {
 			x.Step("Point %s to %s. It %s", host, hosts[0], apexAdvice)
 		} else {
 			x.Step("Add this record to the zone of %s:\n%s", host, HostRecord(host, hosts[0], x.plan.Zone))
 		}
 	}
-	if s.Gateways {
-		s.addAPI(x, hosts)
-	} else {
-		profile["monitorConfig"] = s.healthCheck(hosts[min(1, len(hosts)-1)])
+	if !s.Gateways {
+		s.addProfile(x, hosts)
+	} else if err := s.addBehindGateways(x, hosts); err != nil {
+		return err
 	}
 	if s.Method == "Priority" && x.bundle.Inherited()["singleActive"] == nil {
 		x.Step("If only one location may get requests at a time, add `singleActive: true` to the profile.")
@@ -112,17 +111,22 @@ func (s *ServiceAdd) addSite(plan *planOutline, name string) error {
 	return nil
 }
 
-func (s *ServiceAdd) endpoints() (out []object) {
+// addProfile adds a service without backends.
+func (s *ServiceAdd) addProfile(x *Addition, hosts []string) {
+	var endpoints []object
 	for _, at := range s.Sites {
 		if len(s.TargetFlags) == 0 {
-			out = append(out, object{"name": at.ID, "location": at.Name})
-			continue
+			endpoints = append(endpoints, object{"name": at.ID, "location": at.Name})
 		}
 		for i, target := range at.Servers {
-			out = append(out, object{"name": numbered(at.ID, i), "location": at.Name, "target": target})
+			endpoints = append(endpoints, object{"name": numbered(at.ID, i), "location": at.Name, "target": target})
 		}
 	}
-	return out
+	check := s.healthCheck(hosts[min(1, len(hosts)-1)])
+	x.create("profile", s.Name, object{"trafficRoutingMethod": s.Method, "endpoints": endpoints, "monitorConfig": check})
+	for _, host := range hosts[1:] {
+		x.create("hostname", host, object{"dns": "cname", "profile": s.Name})
+	}
 }
 
 // numbered returns name, name-2, name-3 and so on.
@@ -156,46 +160,48 @@ func (s *ServiceAdd) healthCheck(host string) object {
 	return check
 }
 
-// poolName returns the name of a service's pool and API.
-func poolName(service string) string {
-	return strings.NewReplacer("*", "any", "@", "apex", ".", "-").Replace(strings.TrimSuffix(service, "."))
+// shortForm returns the service as an entry of services.
+func (s *ServiceAdd) shortForm(x *Addition) configs.ShortServiceDocument {
+	s.Kubernetes = slices.ContainsFunc(x.plan.Backends, func(b object) bool { return b["resolve"] == "kubernetes" })
+	entry := configs.ShortServiceDocument{
+		Name: s.Name, HealthPath: s.ProbePath, HealthProtocol: s.Protocol, TrafficRoutingMethod: s.Method, Hostnames: s.Hostnames,
+	}
+	for _, at := range s.Sites {
+		for _, server := range at.Servers {
+			u := s.backendURL(server)
+			b := configs.ShortBackendDocument{Region: at.Name, URL: u.String()}
+			if node.LocationID(at.Name) != at.ID { // the names of the objects are derived from the region
+				b.Region = at.ID
+			}
+			if s.serviceNamespace(u.Hostname()) != "" {
+				b.Resolve = "kubernetes"
+			}
+			entry.Backends = append(entry.Backends, b)
+			x.noteLoopback(backendServer{URL: u})
+		}
+	}
+	return entry
 }
 
-func (s *ServiceAdd) addAPI(x *Addition, hosts []string) {
-	pool := poolName(s.Name)
-	s.Kubernetes = slices.ContainsFunc(x.plan.Backends, func(b object) bool { return b["resolve"] == "kubernetes" })
-	var members []object
-	for _, b := range s.Backends() {
-		value := object{"url": b.URL.String(), "probe": object{}}
-		if s.Protocol != "" {
-			value["probe"] = object{"protocol": "TCP"}
-		} else if s.ProbePath != "" {
-			value["probe"] = object{"path": s.ProbePath}
-		}
-		if b.Region != "" {
-			value["region"] = b.Region
-		}
-		if b.Namespace != "" {
-			value["resolve"] = "kubernetes"
-		}
-		x.create("backend", pool+"-"+b.Name, value)
-		x.noteLoopback(b)
-		members = append(members, object{"id": pool + "-" + b.Name})
+func (s *ServiceAdd) addBehindGateways(x *Addition, hosts []string) error {
+	objects, err := configs.ExpandService(x.plan.Zone, s.shortForm(x))
+	if err != nil {
+		return err
 	}
-	settings := object{"healthOf": "location", "services": members}
-	if s.HasRegionalBackends() {
-		settings["prefer"] = "region"
+	for _, kind := range api.ResourceKinds() {
+		for _, value := range objects[kind.List] {
+			x.create(kind.Name, fmt.Sprint(value["name"]), value)
+		}
 	}
 	if s.HasSeveralServersInALocation() {
-		x.Step("If a session must stay on one server, add `balance: hash` to the pool %s.", pool)
+		x.Step("If a session must stay on one server, add `balance: hash` to the pool %s.", configs.PoolName(s.Name))
 	}
-	x.create("backend", pool, object{"type": "Pool", "pool": settings})
-	x.create("api", pool, object{"hosts": hosts, "path": "/", "backend": pool})
 	if x.plan.Certificates == nil {
 		x.Step("If the gateways serve HTTPS, make sure that their certificate covers %s.", strings.Join(hosts, ", "))
-		return
+		return nil
 	}
 	for _, host := range hosts {
 		x.Step("Follow the certificate order, and add any DNS record that it asks for:\nmeridian certificate show %s", output.ShellWord(host))
 	}
+	return nil
 }
