@@ -167,6 +167,7 @@ const (
 	ClientCertificateExpired = "client_certificate_expired"
 	CRLExpires               = "crl_expires"
 	CRLExpired               = "crl_expired"
+	SecretConflict           = "secret_conflict"
 	SecretMissing            = "secret_missing"
 	AdminTokenExpires        = "admin_token_expires"
 	AdminTokenExpired        = "admin_token_expired"
@@ -180,4 +181,4 @@ const (
 	BeaconCertificateMissing = "beacon_certificate_missing"
 )
 
-const problemCount = 168
+const problemCount = 169

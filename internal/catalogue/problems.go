@@ -785,6 +785,11 @@ func problems() [problemCount]Problem {
 				"are rejected. Replace `clientAuth.crlFile` and apply the plan.",
 		},
 		{
+			Code: SecretConflict, Severity: Warning, Kind: Secrets,
+			Advice: "A secret was [changed concurrently](../operate/security.md#secrets) on different nodes. " +
+				"Run `meridian secret set NAME` with the correct value.",
+		},
+		{
 			Code: SecretMissing, Severity: Critical, Kind: Secrets,
 			Advice: "The plan refers to a secret that has no value. Run `meridian secret set NAME`.",
 		},

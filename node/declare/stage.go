@@ -59,7 +59,7 @@ func New(b *base.Stage, st *state.Stage, fb Feedback) (*Stage, error) {
 	keys.FollowRole(versions.Role)
 	b.Group.OnStartOrFail(lifecycle.Join, keys.CheckParents) // for the plan that the node has caught up with
 	secrets := secretstore.New(secretstore.Options{
-		Node: c.Name, KeyFile: c.SecretsKeyFile, Admin: c.Admin, Values: values,
+		Node: c.Name, KeyFile: c.SecretsKeyFile, Admin: c.Admin, Values: values, NameOf: b.Members.NameOf,
 		Plans: versions.Recompiler, Live: st.Publisher.Load, Startup: b.Startup, Problems: b.Problems,
 	})
 	return &Stage{

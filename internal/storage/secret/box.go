@@ -99,7 +99,7 @@ func (b Box) Key() KeyID {
 
 // Seal encrypts a value as a version of a secret.
 func (k *Key) Seal(name Name, clear []byte, o Origin) (Secret, error) {
-	s := Secret{Name: name, Version: o.Version, Created: o.At.UTC(), By: o.By, Author: o.Author}
+	s := Secret{Name: name, Version: o.Version, Created: o.At.UTC(), By: o.By, Author: o.Author, Seen: o.Seen}
 	if len(clear) > MaxClear {
 		return Secret{}, fmt.Errorf("secret %.80q is %d bytes long; the limit is %d", name, len(clear), MaxClear)
 	}

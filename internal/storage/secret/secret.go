@@ -28,6 +28,9 @@ type Secret struct {
 	Deleted bool      `json:"deleted,omitempty"`
 	// Previous is the replaced value, encrypted as Version-1.
 	Previous Box `json:"previous,omitzero"`
+	// Seen covers the versions that this one replaces. If it is empty, as in the records of
+	// earlier releases, it covers all lower versions.
+	Seen Seen `json:"seen,omitempty"`
 }
 
 // Origin records the author and creation time of a version.
@@ -36,12 +39,13 @@ type Origin struct {
 	At      time.Time
 	By      string
 	Author  string
+	Seen    Seen
 }
 
 // Delete returns the version that marks a secret as deleted. It is kept, so
 // that no older one comes back.
 func Delete(name Name, o Origin) Secret {
-	return Secret{Name: name, Version: o.Version, Created: o.At.UTC(), By: o.By, Author: o.Author, Deleted: true}
+	return Secret{Name: name, Version: o.Version, Created: o.At.UTC(), By: o.By, Author: o.Author, Seen: o.Seen, Deleted: true}
 }
 
 // Displaces reports whether s supersedes o. The higher version wins, and the greater

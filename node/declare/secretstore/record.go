@@ -27,7 +27,7 @@ const (
 func (a Sealed) displaces(b Sealed) bool {
 	switch {
 	case a.Secret != nil && b.Secret != nil:
-		return a.Secret.Displaces(*b.Secret)
+		return a.Secret.Replaces(*b.Secret)
 	case a.Token != nil && b.Token != nil:
 		return a.Token.Displaces(*b.Token)
 	}
@@ -93,7 +93,7 @@ func (a Sealed) revoke(author cluster.NodeID) (cluster.Draft, bool) {
 	} else {
 		s := *a.Secret
 		s.Version, s.By, s.Author, s.Deleted, s.Box = s.Version+1, "discard", string(author), true, nil
-		s.Previous = nil
+		s.Previous, s.Seen = nil, nil
 		a.Secret, key = &s, SecretPrefix+string(s.Name)
 	}
 	body, version, err := a.Encode()
@@ -102,7 +102,7 @@ func (a Sealed) revoke(author cluster.NodeID) (cluster.Draft, bool) {
 
 func declare(s *replica.Set) *replica.Table[Sealed] {
 	return replica.Declare(s, replica.Spec[Sealed]{
-		Records:  cluster.RecordType[Sealed]{Kind: "secret", Parse: parseSealed, Displaces: Sealed.displaces, MaxKeys: 4096, MaxPerKey: 1},
+		Records:  cluster.RecordType[Sealed]{Kind: "secret", Parse: parseSealed, Displaces: Sealed.displaces, MaxKeys: 4096},
 		Policy:   replica.Policy{File: SecretFile},
 		Describe: Sealed.describe,
 		Revoke:   func(a Sealed) (cluster.Draft, bool) { return a.revoke(s.ID()) },

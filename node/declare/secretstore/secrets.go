@@ -2,15 +2,16 @@ package secretstore
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"crypto/rand"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"meridian/admin/api"
+	"meridian/cluster"
 	"meridian/internal/catalogue"
 	"meridian/internal/redact"
 	"meridian/internal/storage/secret"
@@ -21,12 +22,11 @@ import (
 // Secrets lists the secrets by name.
 func (st *Store) Secrets(context.Context) ([]api.Secret, error) {
 	var out []api.Secret
-	for _, e := range st.table.Entries() {
-		if s := e.Value.Secret; s != nil && !s.Deleted {
-			out = append(out, st.showSecret(s))
+	for _, name := range st.values.names() {
+		if s, exists := st.values.find(name); exists {
+			out = append(out, st.showSecret(&s))
 		}
 	}
-	slices.SortFunc(out, func(a, b api.Secret) int { return cmp.Compare(a.Name, b.Name) })
 	return out, nil
 }
 
@@ -130,7 +130,7 @@ func (st *Store) DeleteSecret(ctx context.Context, name string, t api.ChangeOpti
 }
 
 // SecretProblems reports secrets that the plan references but that are missing or have
-// values that it cannot use.
+// values that it cannot use, and secrets that were changed concurrently.
 func (st *Store) SecretProblems(l *snapshot.Live, add problems.Add) {
 	if why := st.plans.RecompileError(); why != "" {
 		add(catalogue.PlanNotRenewed, "plan", "the plan cannot use the latest secret values, so requests are served with the previous ones: %s", why)
@@ -139,4 +139,20 @@ func (st *Store) SecretProblems(l *snapshot.Live, add problems.Add) {
 		add(catalogue.SecretMissing, "secret/"+name, "%s references the secret %s, but %s, so everything that depends on it is unavailable. To set it, run: meridian secret set %s < FILE",
 			strings.Join(l.Service.SecretPlaces[name], ", "), name, l.UnusableSecrets[name], name)
 	}
+	for _, name := range st.values.names() {
+		if all := st.values.versions(name); len(all) > 1 {
+			add(catalogue.SecretConflict, SecretPrefix+name, "secret %s was changed concurrently on different nodes. It has the value %s, but was also %s. "+
+				"To confirm or replace the value, run: meridian secret set %s < FILE", name, st.describeChanges(all[:1]), st.describeChanges(all[1:]), name)
+		}
+	}
+}
+
+// describeChanges says who wrote each version, where and when.
+func (st *Store) describeChanges(versions []secret.Secret) string {
+	var out []string
+	for _, s := range versions {
+		node := st.opts.NameOf(cluster.NodeID(s.Author))
+		out = append(out, fmt.Sprintf("%s on %s at %s", Sealed{Secret: &s}.describe().Detail, node, s.Created.Format(time.RFC3339)))
+	}
+	return strings.Join(out, ", and ")
 }

@@ -27,6 +27,7 @@ type Options struct {
 	Values   *Values
 	Plans    Plans
 	Live     func() *snapshot.Live // returns nil until there is a plan
+	NameOf   func(cluster.NodeID) string
 	Startup  *startup.Starter
 	Problems *problems.List
 }
@@ -99,11 +100,16 @@ func (st *Store) Changed() {
 
 // origin returns the metadata for the next version of a key.
 func (st *Store) origin(key string, t api.ChangeOptions) secret.Origin {
-	version := uint64(0)
+	version, replaced := uint64(0), []secret.Secret(nil)
 	for _, e := range st.table.Of(key) {
 		version = max(version, e.Record.Version.Major)
+		if s := e.Value.Secret; s != nil {
+			replaced = append(replaced, *s)
+		}
 	}
-	return secret.Origin{Version: version + 1, At: time.Now().UTC(), By: t.By, Author: string(st.table.Any.ID())}
+	return secret.Origin{
+		Version: version + 1, At: time.Now().UTC(), By: t.By, Author: string(st.table.Any.ID()), Seen: secret.SeenOf(replaced...),
+	}
 }
 
 // commit signs, stores and delivers a new version of a secret or token.

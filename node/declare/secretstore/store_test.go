@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/cluster"
 	"meridian/node/base/problems"
 	"meridian/node/nodetest"
 	"meridian/node/state/snapshot"
@@ -41,6 +42,7 @@ func open(t *testing.T, f *nodetest.Fixture, key string) *Store {
 	o := Options{
 		Node: nodetest.Name, Values: NewValues(f.Records, nil),
 		Plans: &fakePlans{}, Live: func() *snapshot.Live { return nil }, Startup: f.Startup, Problems: f.Problems,
+		NameOf: func(cluster.NodeID) string { return "some-node" },
 	}
 	if key != "" {
 		o.KeyFile = filepath.Join(t.TempDir(), "keys")

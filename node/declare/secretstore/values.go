@@ -1,7 +1,9 @@
 package secretstore
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"sync/atomic"
 
 	"meridian/configs/nodefile"
@@ -28,7 +30,7 @@ func NewValues(s *replica.Set, r *redact.Redactor) *Values {
 // Ring returns the keys that encrypt secrets, or nil if this node has none.
 func (v *Values) Ring() *secret.Ring { return v.ring.Load() }
 
-// Value returns the newest value of a secret.
+// Value returns the current value of a secret.
 func (v *Values) Value(name string) (value string, ok bool) {
 	if s, exists := v.find(name); exists && v.Ring() != nil {
 		if clear, err := v.Ring().Open(s); err == nil {
@@ -39,14 +41,37 @@ func (v *Values) Value(name string) (value string, ok bool) {
 	return "", false
 }
 
-// find returns the newest version of a secret, unless it is deleted.
+// find returns the version of a secret that is in use, unless it is deleted.
 func (v *Values) find(name string) (_ secret.Secret, exists bool) {
-	for _, e := range v.table.Of(SecretPrefix + name) {
-		if s := e.Value.Secret; s != nil && !s.Deleted {
-			return *s, true
-		}
+	if all := v.versions(name); len(all) > 0 && !all[0].Deleted {
+		return all[0], true
 	}
 	return secret.Secret{}, false
+}
+
+// versions returns the versions of a secret that nothing has replaced. There are several if they were
+// written concurrently. The first one is in use: it is the latest by its author's clock, but a value
+// takes precedence over a deletion, because the plan may have begun to reference it.
+func (v *Values) versions(name string) (out []secret.Secret) {
+	for _, e := range v.table.Of(SecretPrefix + name) { // sorted in the same way on every node
+		out = append(out, *e.Value.Secret)
+	}
+	rank := map[bool]int{true: 1}
+	slices.SortStableFunc(out, func(a, b secret.Secret) int {
+		return cmp.Or(rank[a.Deleted]-rank[b.Deleted], b.Created.Compare(a.Created))
+	})
+	return out
+}
+
+// names returns the sorted names of the secrets that have a value.
+func (v *Values) names() (out []string) {
+	for e := range v.table.All() {
+		if s := e.Value.Secret; s != nil && !s.Deleted {
+			out = append(out, string(s.Name))
+		}
+	}
+	slices.Sort(out)
+	return slices.Compact(out)
 }
 
 // OpenRing reads the keys that encrypt secrets. It returns nil if no key file is
