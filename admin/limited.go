@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/danielgtaylor/huma/v2"
+	"github.com/prometheus/client_golang/prometheus"
+	dto "github.com/prometheus/client_model/go"
 
 	"meridian/admin/api"
 	"meridian/internal/catalogue"
@@ -69,15 +71,52 @@ func (r *routes) checkLimited(c huma.Context) error {
 	return mustBeUnrestricted(c.Context(), "this request")
 }
 
-// unrestricted denies a handler that does not use huma to limited tokens.
-func unrestricted(next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if err := mustBeUnrestricted(r.Context(), "this request"); err != nil {
-			writeFault(w, api.NotPermitted, err.Error())
+// filterMetrics gives a limited caller only the series of its own objects.
+func (r *routes) filterMetrics(o Options) http.HandlerFunc {
+	all, scrapes := metricsHandler(o, o.Gatherer), newSlots(maxScrapes, "concurrent requests for metrics")
+	return func(w http.ResponseWriter, req *http.Request) {
+		ctx := req.Context()
+		if !isLimited(ctx) {
+			all.ServeHTTP(w, req)
 			return
 		}
-		next.ServeHTTP(w, r)
-	})
+		release, err := scrapes.take(PrincipalOf(ctx))
+		if err != nil {
+			writeFault(w, api.Busy, err.Error())
+			return
+		}
+		defer release()
+		own := func() ([]*dto.MetricFamily, error) { return r.gatherOwn(ctx, o.Gatherer) }
+		metricsHandler(o, prometheus.GathererFunc(own)).ServeHTTP(w, req)
+	}
+}
+
+func (r *routes) gatherOwn(ctx context.Context, all prometheus.Gatherer) ([]*dto.MetricFamily, error) {
+	families, err := all.Gather()
+	labels := map[string]string{}
+	for _, f := range families {
+		f.Metric = slices.DeleteFunc(f.Metric, func(m *dto.Metric) bool {
+			clear(labels)
+			for _, l := range m.GetLabel() {
+				labels[l.GetName()] = l.GetValue()
+			}
+			return !r.ownsSeries(ctx, labels)
+		})
+	}
+	return slices.DeleteFunc(families, func(f *dto.MetricFamily) bool { return len(f.GetMetric()) == 0 }), err
+}
+
+// ownsSeries reports whether the labels name at least one object, and the caller owns all that they name.
+func (r *routes) ownsSeries(ctx context.Context, labels map[string]string) (named bool) {
+	for _, kind := range []string{"profile", "api", "backend", "pool", "target"} {
+		if name := labels[kind]; name != "" {
+			if !r.owns(ctx, kind+"/"+name) {
+				return false
+			}
+			named = true
+		}
+	}
+	return named
 }
 
 // owns reports whether the caller is unrestricted or owns an object.
@@ -154,13 +193,11 @@ func (r *routes) authorizeSignal(ctx context.Context, s *api.DrillSignal) error 
 		return mustBeUnrestricted(ctx, "signals with a URL") // the node would call any backend
 	}
 	_, labels, _ := drill.ParseMetric(s.Metric) // an invalid query has no labels
-	for _, kind := range []string{"profile", "api", "backend", "pool", "target"} {
-		if name := labels[kind]; name != "" && r.owns(ctx, kind+"/"+name) {
-			return nil
-		}
+	if r.ownsSeries(ctx, labels) {
+		return nil
 	}
 	return mustBeUnrestricted(ctx, fmt.Sprintf(
-		"reading the metric %q; select one of the token's objects with the label profile, api, backend, pool or target", shown(s.Metric)))
+		"reading the metric %q; select only the token's own objects with the label profile, api, backend, pool or target", shown(s.Metric)))
 }
 
 func (r *routes) authorizeScenario(ctx context.Context, s *api.Scenario) error {

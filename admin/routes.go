@@ -14,6 +14,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
+	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"meridian/admin/api"
@@ -59,7 +60,7 @@ func newHandler(o Options, m *metrics, closing <-chan struct{}, gate *gate) http
 		w.Header().Set("Content-Type", "application/openapi+json")
 		_, _ = w.Write(document) // fails only if the client has disconnected
 	})))
-	mux.Handle("GET /metrics", unrestricted(metricsHandler(o)))
+	mux.Handle("GET /metrics", r.filterMetrics(o))
 	addPage(r, gate, mux)
 	mux.HandleFunc("/", noRoute(mux))
 	g := &guard{
@@ -69,10 +70,12 @@ func newHandler(o Options, m *metrics, closing <-chan struct{}, gate *gate) http
 	return g.wrap(mux)
 }
 
-func metricsHandler(o Options) http.Handler {
-	return promhttp.HandlerFor(o.Gatherer, promhttp.HandlerOpts{
+const maxScrapes = 4 // concurrent requests for metrics
+
+func metricsHandler(o Options, from prometheus.Gatherer) http.Handler {
+	return promhttp.HandlerFor(from, promhttp.HandlerOpts{
 		ErrorLog: slog.NewLogLogger(o.Logger.Handler(), slog.LevelWarn), ErrorHandling: promhttp.ContinueOnError,
-		MaxRequestsInFlight: 4, Timeout: o.Limits.Handle,
+		MaxRequestsInFlight: maxScrapes, Timeout: o.Limits.Handle,
 	})
 }
 
@@ -298,7 +301,7 @@ func finishDocument(doc *huma.OpenAPI) {
 		}
 	}
 	doc.AddOperation(&huma.Operation{
-		OperationID: "getMetrics", Method: http.MethodGet, Path: "/metrics", Summary: "Metrics", Extensions: map[string]any{roleExtension: string(api.Viewer), limitedExtension: denied},
+		OperationID: "getMetrics", Method: http.MethodGet, Path: "/metrics", Summary: "Metrics", Extensions: map[string]any{roleExtension: string(api.Viewer), limitedExtension: filtered},
 		Description: "Returns this node's metrics in the Prometheus format that the client accepts. No authentication is needed over loopback or the Unix socket.",
 		Responses:   okResponse("Metrics", "text/plain", &huma.Schema{Type: huma.TypeString}),
 	})

@@ -183,7 +183,7 @@ func (s *Server) bindMetrics(o Options) error {
 		return fmt.Errorf("binding metrics listen address %q: %w", o.MetricsListen, err)
 	}
 	mux := http.NewServeMux()
-	mux.Handle("GET /metrics", metricsHandler(o))
+	mux.Handle("GET /metrics", metricsHandler(o, o.Gatherer))
 	s.metrics, s.metricsListener = newHTTP(o, mux), newLimitedListener(l, o.Limits.Connections)
 	s.listeners = append(s.listeners, s.metricsListener)
 	return nil

@@ -4,8 +4,12 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"github.com/prometheus/client_golang/prometheus"
 
 	"meridian/admin/api"
 )
@@ -76,13 +80,14 @@ func TestBusyCallerEvictsOnlyItsOwnEntries(t *testing.T) {
 func TestTeamReadsOnlyItsOwnMetrics(t *testing.T) {
 	r := &routes{sources: Sources{Owners: ownsByName{}}}
 	for metric, allowed := range map[string]bool{
-		`meridian_api_requests_total{api="pay",class="5xx"}`: true,
-		`meridian_backend_attempts_total{backend="pay"}`:     true,
-		`meridian_api_requests_total{api="shop"}`:            false,
-		`meridian_api_requests_total{api="pay",api="shop"}`:  false,
-		`meridian_api_requests_total{class="pay"}`:           false,
-		`meridian_api_requests_total{api="pay"`:              false,
-		`meridian_api_requests_total`:                        false,
+		`meridian_api_requests_total{api="pay",class="5xx"}`:  true,
+		`meridian_backend_attempts_total{backend="pay"}`:      true,
+		`meridian_api_requests_total{api="shop"}`:             false,
+		`meridian_api_requests_total{api="pay",api="shop"}`:   false,
+		`meridian_backend_outlier{backend="pay",pool="shop"}`: false,
+		`meridian_api_requests_total{class="pay"}`:            false,
+		`meridian_api_requests_total{api="pay"`:               false,
+		`meridian_api_requests_total`:                         false,
 	} {
 		signals := []api.DrillSignal{{Metric: metric}}
 		for _, o := range []api.DrillOrder{{Profile: "pay", Block: signals}, {Profile: "pay", Abort: signals}} {
@@ -93,6 +98,39 @@ func TestTeamReadsOnlyItsOwnMetrics(t *testing.T) {
 				t.Errorf("%s, unrestricted: got %v", metric, err)
 			}
 		}
+	}
+}
+
+func TestTeamScrapesOnlyItsOwnSeries(t *testing.T) {
+	registry := prometheus.NewRegistry()
+	add := func(name string, labels prometheus.Labels) {
+		registry.MustRegister(prometheus.NewGauge(prometheus.GaugeOpts{Name: name, ConstLabels: labels}))
+	}
+	add("cluster", nil)
+	add("cluster_by_zone", prometheus.Labels{"zone": "pay"})
+	want := ""
+	for _, kind := range []string{"api", "backend", "pool", "profile", "target"} {
+		for _, name := range []string{"pay", "shop", ""} {
+			add(kind, prometheus.Labels{kind: name})
+		}
+		want += fmt.Sprintf("# HELP %s \n# TYPE %[1]s gauge\n%[1]s{%[1]s=\"pay\"} 0\n", kind)
+	}
+	add("mixed", prometheus.Labels{"backend": "pay", "pool": "shop"})
+	add("mixed", prometheus.Labels{"backend": "shop", "pool": "pay"})
+	r := &routes{sources: Sources{Owners: ownsByName{}}}
+	handler := r.filterMetrics(Options{Gatherer: registry}.withDefaults())
+	scrape := func(profile string) string {
+		w := httptest.NewRecorder()
+		handler(w, httptest.NewRequestWithContext(teamContext(t, profile), http.MethodGet, "/metrics", nil))
+		return w.Body.String()
+	}
+	for range maxScrapes + 1 { // each scrape releases its slot
+		if got := scrape("pay"); got != want {
+			t.Fatalf("got:\n%s\nwant:\n%s", got, want)
+		}
+	}
+	if got := scrape(""); !strings.Contains(got, "cluster 0") || strings.Count(got, `"shop"`) != 7 {
+		t.Errorf("unrestricted: got:\n%s\nwant all series", got)
 	}
 }
 
