@@ -160,8 +160,11 @@ func (c *profileCompiler) warnIfNoEndpoints(profile *routing.Profile, d *Profile
 	if d.ProfileStatus == yamldoc.Disabled || len(profile.Endpoints) > 0 && (len(d.Endpoints) == 0 || slices.ContainsFunc(d.Endpoints, on)) || d.Name == "" || c.r.HasErrorWithin(p) {
 		return
 	}
-	c.r.Warn(p.Key("endpoints"), "no endpoint is enabled, so queries for %s are answered with NXDOMAIN",
-		yamldoc.Quote(d.Name))
+	hint := ""
+	if len(d.Endpoints) == 0 && profile.Name != c.gatewayName() && len(c.doc.Locations) > 0 {
+		hint = "; list its endpoints, because only the profile " + yamldoc.Quote(c.out.Name) + " uses every location by default"
+	}
+	c.r.Warn(p.Key("endpoints"), "no endpoint is enabled, so queries for %s are answered with NXDOMAIN%s", yamldoc.Quote(d.Name), hint)
 }
 
 // endpoints converts the endpoints of a profile, whose names are unique in it.

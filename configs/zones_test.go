@@ -130,6 +130,10 @@ func TestNamesThatAreNotAnswered(t *testing.T) {
 		},
 		{"no endpoint", one("name: shop, endpoints: []"), `4:68: warning: profiles[0].endpoints: no endpoint is enabled, so queries for "shop" are answered with NXDOMAIN`},
 		{"no endpoints at all", one("name: shop"), `warning: profiles[0].endpoints: no endpoint is enabled`},
+		{
+			"apex without endpoints", "locations: [{name: westus2}]\n" + one(`name: "@"`),
+			`queries for "@" are answered with NXDOMAIN; list its endpoints, because only the profile "contoso" uses every location`,
+		},
 		{"all endpoints off", one("name: shop, endpoints: [{name: a, target: 192.0.2.1, endpointStatus: Disabled}]"), `no endpoint is enabled`},
 		{"off on purpose", one("name: shop, profileStatus: Disabled, endpoints: []"), ""},
 	}
