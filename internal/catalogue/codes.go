@@ -21,6 +21,7 @@ const (
 	BGPSessionDown        = "bgp_session_down"
 	BGPAddressMissing     = "bgp_address_missing"
 	DelegationDiffers     = "delegation_differs"
+	DelegationUnchecked   = "delegation_unchecked"
 	DelegationBogus       = "delegation_bogus"
 
 	LocationLost        = "location_lost"
@@ -181,4 +182,4 @@ const (
 	BeaconCertificateMissing = "beacon_certificate_missing"
 )
 
-const problemCount = 169
+const problemCount = 170

@@ -96,6 +96,10 @@ func problems() [problemCount]Problem {
 				"the node's own address fails, and it is behind NAT, set `dns.advertise`.",
 		},
 		{
+			Code: DelegationUnchecked, Severity: Info, Kind: Answers,
+			Advice: "A node first checks the delegation a minute after it starts. To check it now, run `meridian zone check`.",
+		},
+		{
 			Code: DelegationBogus, Severity: Critical, Kind: Answers,
 			Advice: "Validating resolvers reject the zone, because its keys or signatures do not match the parent's " +
 				"DS records. See [the runbook](../operate/runbooks.md#dnssec-validation-fails).",

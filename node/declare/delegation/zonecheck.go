@@ -400,10 +400,16 @@ func (z *Checker) Zone(context.Context) (api.Zone, error) {
 // problem.
 const minNSTTL = 60
 
-// Problems reports a delegation that differs from the plan.
+// Problems reports a delegation that differs from the plan, or that has not been checked yet.
 func (z *Checker) Problems() []api.Problem {
+	l, err := z.opts.Live()
+	isPublic := func(zone dnsserver.Zone) bool { return zone.Sources == nil && !NeverPublic(zone.Origin) }
 	z.mu.Lock()
 	defer z.mu.Unlock()
+	if z.last == nil && err == nil && slices.ContainsFunc(l.Service.Zones, isPublic) {
+		return []api.Problem{api.NewProblem(catalogue.DelegationUnchecked, "zone",
+			"the delegation has not been checked yet, so resolvers may not find the zone. To check it now, run: meridian zone check")}
+	}
 	if z.last == nil || z.last.OK {
 		return nil
 	}

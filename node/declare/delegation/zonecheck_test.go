@@ -52,6 +52,23 @@ func newChecker(t *testing.T, document string, recursive netip.AddrPort, o Optio
 	return New(o)
 }
 
+func TestUncheckedDelegationIsNoted(t *testing.T) {
+	public := strings.ReplaceAll(delegated, "gtm.test", "gtm.corp.zz")
+	for document, want := range map[string]string{
+		public:                                  "info delegation_unchecked",
+		public + "allowedSources: [10.0.0.0/8]": "",
+		delegated:                               "",
+	} {
+		got := ""
+		for _, p := range newChecker(t, document, netip.MustParseAddrPort("127.0.0.1:1"), Options{}).Problems() { // sends no queries
+			got += p.Severity + " " + p.Code
+		}
+		if got != want {
+			t.Errorf("got %q, want %q for:\n%s", got, want, document)
+		}
+	}
+}
+
 // TestZoneCheck checks that each way in which the parent or a name server can differ from
 // the plan has a finding, and the right severity.
 func TestZoneCheck(t *testing.T) {
