@@ -6,11 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/sys/unix"
 
 	"meridian/admin/api"
 	"meridian/admin/client"
@@ -49,10 +51,10 @@ func (o *additionFlags) runOnCluster(cmd *cobra.Command, args []string, c *clien
 	switch {
 	case err != nil:
 		return err
-	case p.Source == "file":
+	case isOwnFile(&p):
 		return o.runOnPrimary(cmd, args[0], c, &p)
 	case o.into != "":
-		return errors.New("--into requires --file, because this cluster's plan is changed through the API")
+		return errors.New("--into requires --file, because the plan is not read from a file on this machine")
 	}
 	b, _, err := remoteplan.Fetch(cmd.Context(), c, "")
 	if err != nil {
@@ -76,11 +78,17 @@ func (o *additionFlags) runOnCluster(cmd *cobra.Command, args []string, c *clien
 	}), incomplete(&change))
 }
 
+// isOwnFile reports whether the active plan equals the primary's service document, and this process can edit that.
+func isOwnFile(p *api.PlanState) bool {
+	if p.Source != "file" || !p.Writer.Here || unix.Access(filepath.Dir(p.File), unix.W_OK) != nil {
+		return false
+	}
+	b, err := configs.LoadBundle(p.File)
+	return err == nil && b.Hash == p.Version.Hash
+}
+
 // runOnPrimary edits the primary's own service document, and waits until the primary applies it.
 func (o *additionFlags) runOnPrimary(cmd *cobra.Command, name string, c *client.Client, p *api.PlanState) error {
-	if b, err := configs.LoadBundle(p.File); err != nil || b.Hash != p.Version.Hash || !p.Writer.Here {
-		return fmt.Errorf("nothing was changed, because the plan is read from %s on node %s; use --file to edit that document or your copy of it", p.File, p.Writer.Name)
-	}
 	hash, err := o.runOnFiles(cmd, p.File, name)
 	if err != nil || o.dryRun || o.wait == api.WaitNone {
 		return err
@@ -129,9 +137,9 @@ func (o *additionFlags) runOnFiles(cmd *cobra.Command, file, name string) (strin
 	if err != nil {
 		return "", err
 	}
-	result := map[string]any{"added": local.Added, "nextSteps": x.Steps, "dryRun": o.dryRun}
+	result := map[string]any{"added": local.Changes, "nextSteps": x.Steps, "dryRun": o.dryRun}
 	return hash, o.global.show(cmd.OutOrStdout(), result, func(w io.Writer) {
-		fmt.Fprintln(w, strings.Join(local.Added, "\n"))
+		fmt.Fprintln(w, strings.Join(local.Changes, "\n"))
 		if o.dryRun {
 			fmt.Fprintln(w, "dry run, nothing was changed")
 		}

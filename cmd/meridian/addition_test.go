@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"meridian/admin/api"
 	"meridian/cmd/meridian/localplan"
-	"meridian/cmd/meridian/yamledit"
 	"meridian/configs"
 	"meridian/configs/plandiff"
 	"meridian/internal/testing/longtest"
@@ -32,8 +32,8 @@ func TestAddToFilesOfInit(t *testing.T) {
 	longtest.Mark(t)
 	const gateways, region = "--backend eastus=http://10.0.0.1 ", "--backend http://10.0.0.3 --backend pay=http://10.0.0.4"
 	for _, tt := range []struct{ init, service, location, want string }{
-		{gateways + "--tls none", gateways, region, "{id: japaneast-backend1}"},
-		{gateways + "--tls none", gateways + "--protocol TCP", region, "protocol: TCP"},
+		{gateways + "--tls none", gateways, region, `{region: japaneast, url: "http://10.0.0.4"}`},
+		{gateways + "--tls none", gateways + "--protocol TCP", region, "healthProtocol: TCP"},
 		{gateways + "--tls private-ca", gateways, region, "certificate: generated.crt"},
 		{gateways + "--tls acme --acme-agree-terms", gateways, region, "tls: true\n  redirectToHttps"},
 		{"--target eastus=192.0.2.9 --port 81", "--path /pay", "--target 192.0.2.8 --profile pay", "[192.0.2.8], port: 81"},
@@ -63,7 +63,7 @@ func TestAddToFilesOfInit(t *testing.T) {
 				t.Errorf("got\n%s\nwant the service only in its own file", got)
 			}
 			got := fileTexts("service.yaml", "teams/pay.yaml", "japaneast-1.yaml")
-			for _, want := range append(strings.SplitAfter(before, "\n"), tt.want, "ns3.gtm", "{name: japaneast, location: japaneast", `"192.0.2.1:7946"`) {
+			for _, want := range append(strings.SplitAfter(before, "\n"), tt.want, "ns3.gtm", `"192.0.2.1:7946"`) {
 				if !strings.Contains(got, want) {
 					t.Errorf("got\n%s\nwant %q", got, want)
 				}
@@ -94,39 +94,6 @@ func removeJapanEast(t *testing.T) string {
 	return string(p.Texts["service.yaml"]) + string(p.Texts["teams/pay.yaml"])
 }
 
-func TestDeleteYAML(t *testing.T) {
-	for _, text := range []string{ // the deleted text is between « and »
-		"a:\n- b: 1«\n- c:\n  - d\n  e: 1»\n# next\n- f: 1\n",
-		"a:\r\n  - b: 1«\r\n  - {c: 1} # c»\r\ne: 1\r\n",
-		"a: [{b: 1}«, {c: 1}»] # a",
-	} {
-		head, rest, _ := strings.Cut(text, "«")
-		deleted, tail, _ := strings.Cut(rest, "»")
-		if got, err := yamledit.Delete([]byte(head+deleted+tail), "a[1]"); err != nil || string(got) != head+tail {
-			t.Errorf("got %q and error %v, want %q", got, err, text)
-		}
-	}
-}
-
-func TestAppendYAML(t *testing.T) {
-	for _, want := range []string{ // the inserted text is between « and »
-		"«a:\n  - {id: x}\n»",
-		"b: 1«\na:\n  - {id: x}\n»",
-		"a:\n- b: |\n    - c\n\n    # d«\n- {id: x}»\n\n# next\ne: 1\n",
-		"\ufeffa: &l\r\n    - b # c«\r\n    - {id: x}»\r\n",
-		"a: [«{id: x}»]",
-		"a: [it's, \"]\",« {id: x}» # ]\n ]",
-		`{"é":1,"a":[{"b":"]"}«, {"id":"x"}»]}`,
-		`{"b":1«, "a": [{"id":"x"}]»}`,
-	} {
-		head, rest, _ := strings.Cut(want, "«")
-		added, tail, _ := strings.Cut(rest, "»")
-		if got, err := yamledit.Append([]byte(head+tail), "a", map[string]any{"id": "x"}); err != nil || string(got) != head+added+tail {
-			t.Errorf("got %q and error %v, want %q", got, err, want)
-		}
-	}
-}
-
 const twoServices = `name: www
 zone: gtm.test
 nameServers: [{name: ns1.gtm.test, addresses: [192.0.2.1]}]
@@ -152,6 +119,46 @@ func TestLocationAddEndpoints(t *testing.T) {
 			t.Errorf("%s: got\n%s\nwant %q and no change to www", flags, got, want)
 		}
 	}
+}
+
+func TestServiceAddWritesTheShortForm(t *testing.T) {
+	longtest.SkipUnderRace(t)
+	const before = `name: www
+zone: gtm.test
+nameServers: [{name: ns1.example.net}]
+locations:
+  - {name: us-east-1, sku: {capacity: 1}}
+  - {name: West Europe, sku: {capacity: 1}}
+  - {name: japaneast, id: tokyo, sku: {capacity: 1}}
+`
+	const want = `services:
+  - name: pay
+    backends:
+      - {region: us-east-1, url: "http://10.1.0.5:8080"}
+      - {region: West Europe, url: "http://10.2.0.5:8080"}
+      - {region: tokyo, url: "http://10.3.0.5:8080"}
+    healthPath: /status
+    hostnames: [pay.example.com]
+    trafficRoutingMethod: Priority
+`
+	t.Chdir(t.TempDir())
+	write(t, ".", "service.yaml", before)
+	mustSucceed(t, "service add pay --file service.yaml --path /status --hostname pay.example.com --routing-method priority "+
+		"--backend useast1=http://10.1.0.5:8080 --backend westeurope=http://10.2.0.5:8080 --backend japaneast=http://10.3.0.5:8080")
+	if got := fileTexts("service.yaml"); got != before+want {
+		t.Errorf("got\n%s\nwant\n%s", got, before+want)
+	}
+}
+
+func TestServiceAddUsesTheAPIIfTheFileIsElsewhere(t *testing.T) {
+	t.Chdir(t.TempDir())
+	b, _ := configs.NewBundle("", []byte(twoServices), nil)
+	server := fakeNode(t, map[string]any{
+		"GET /v1/plan":          api.PlanState{Source: "file", File: "service.yaml"},
+		"GET /v1/plan/document": api.Bundle{Document: string(b.Document)},
+		"POST /v1/plan/edit":    changed(),
+	})
+	mustSucceed(t, "service add shop --target eastus=192.0.2.9 --server "+server)
 }
 
 func TestLocationAddRejectsFlags(t *testing.T) {

@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"meridian/cmd/meridian/localplan"
-	"meridian/cmd/meridian/yamledit"
 	"meridian/configs"
 	"meridian/internal/testing/longtest"
 )
@@ -263,22 +262,6 @@ func TestMergeIntoAFileWithoutAFinalNewline(t *testing.T) {
 			t.Fatal(err)
 		}
 		d.add(0, "zone", "$ORIGIN a.test.\n"+name+" 60 A 192.0.2.1\n")
-	}
-}
-
-func TestSetYAML(t *testing.T) {
-	for _, tt := range []struct{ path, text, want string }{
-		{"a", "a:\n- 1\n- 2\n\n# b\nb: 1\n", "a: x\n\n# b\nb: 1\n"},
-		{"a", "\ufeffa: |\r\n  1\r\n\r\n  2\r\nb: 1", "\ufeffa: x\r\nb: 1"},
-		{"c", "a: 1 # a\nb:\n  d: 1", "a: 1 # a\nb:\n  d: 1\nc: x"},
-		{"a[0].c", "a:\n  - b: 1\n  - b: 2\n", "a:\n  - b: 1\n    c: x\n  - b: 2\n"},
-		{"a[0].b", "a:\n- b: 1\n  c: 2\n", "a:\n- b: x\n  c: 2\n"},
-		{"a.b", "a: {b: [1, {c: 2}], d: 3}", "a: {b: x, d: 3}"},
-		{"b", `{"a": 1}`, `{"a": 1, "b": "x"}`},
-	} {
-		if got, err := yamledit.Set([]byte(tt.text), tt.path, "x"); err != nil || string(got) != tt.want {
-			t.Errorf("%s in %q: got %q and error %v, want %q", tt.path, tt.text, got, err, tt.want)
-		}
 	}
 }
 

@@ -116,12 +116,11 @@ func newLocationRemove(a *globalFlags) *cobra.Command {
 			x.Step("Remove the location's name servers from the parent zone, and stop its nodes after the TTL.")
 			return err
 		}
-		p, err := c.Plan(cmd.Context())
-		if now && p.Source == "file" {
-			return o.run(cmd, args)
+		if cmd.Flags().Changed("file") && !now {
+			return errors.New("--file requires --now")
 		}
-		if o.file != "" {
-			return cmp.Or(err, errors.New("--file requires --now and a cluster with planSource: file"))
+		if p, err := c.Plan(cmd.Context()); cmd.Flags().Changed("file") || now && err == nil && isOwnFile(&p) {
+			return o.run(cmd, args)
 		}
 		change, err := c.RemoveLocation(cmd.Context(), args[0], now, o.terms(a))
 		if err != nil {
@@ -131,7 +130,7 @@ func newLocationRemove(a *globalFlags) *cobra.Command {
 	})
 	o.addFlags(cmd)
 	o.addBypass(cmd)
-	cmd.Flags().StringVar(&o.file, "file", "", "with --now, disable the location and delete it from this copy of the primary's document")
+	cmd.Flags().StringVar(&o.file, "file", "", "with --now, disable the location and delete it from this service document")
 	cmd.Flags().BoolVar(&now, "now", false, "delete the location immediately, without waiting for its traffic to end")
 	return cmd
 }

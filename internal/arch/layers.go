@@ -114,7 +114,7 @@ func layers() []layer {
 		{path: "cmd/meridian/daemon", allow: []string{"admin/api"}},
 		{path: "cmd/meridian/localplan", allow: []string{
 			"admin/api", "configs", "configs/importing", "configs/importing/importcheck",
-			"configs/importing/importmerge", "node", "node/declare/plans/resource",
+			"configs/importing/importmerge", "internal/network/dnswire", "node", "node/declare/plans/resource",
 		}},
 		{path: "cmd/meridian/login", allow: []string{"admin/api", "admin/client"}},
 		{path: "cmd/meridian/output", allow: []string{"configs"}},

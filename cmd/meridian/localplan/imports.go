@@ -66,7 +66,7 @@ func (t *ImportTarget) Merge(r *importing.Result, o MergeOptions) error {
 	if err := t.Edit(merged.Edits); err != nil || len(t.changed) == 0 {
 		return err
 	}
-	if _, err := t.load(); err != nil {
+	if _, err := t.load(true); err != nil {
 		return err
 	}
 	return t.Save()

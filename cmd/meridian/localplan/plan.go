@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -25,15 +26,19 @@ import (
 type Files struct {
 	Dir, Main string   // Main is the name of the service document in Dir
 	lock      *os.File // keeps other commands from editing the directory until it is closed
+	zone      string   // see configs.LoadSource
 	Bundle    *configs.Bundle
 	Texts     map[string][]byte // all files, by their path in Dir
 	changed   []string
-	Added     []string // one line for each change
+	Changes   []string // one line for each change
 }
 
 // Open reads a valid document with its files, and locks their directory.
-func Open(file string) (_ *Files, err error) {
-	p := &Files{Dir: filepath.Dir(file), Main: filepath.Base(file), Texts: map[string][]byte{}}
+func Open(file string) (*Files, error) { return OpenSource("", file) }
+
+// OpenSource is like Open, but also accepts the file of a team if zone is not empty.
+func OpenSource(zone, file string) (_ *Files, err error) {
+	p := &Files{Dir: filepath.Dir(file), Main: filepath.Base(file), zone: zone, Texts: map[string][]byte{}}
 	if p.lock, err = os.Open(p.Dir); err != nil {
 		return nil, err
 	}
@@ -48,7 +53,7 @@ func Open(file string) (_ *Files, err error) {
 func (p *Files) Close() { _ = p.lock.Close() } // read only
 
 func (p *Files) read() (err error) {
-	if p.Bundle, err = configs.LoadBundle(filepath.Join(p.Dir, p.Main)); err != nil {
+	if p.Bundle, err = configs.LoadSource(p.zone, filepath.Join(p.Dir, p.Main)); err != nil {
 		return err
 	}
 	err = p.Bundle.Err()
@@ -60,8 +65,8 @@ func (p *Files) read() (err error) {
 	return err
 }
 
-// load checks the edited files in a temporary directory.
-func (p *Files) load() (*configs.Bundle, error) {
+// load reads the edited files in a temporary directory, and optionally checks them as `meridian check` does.
+func (p *Files) load(check bool) (b *configs.Bundle, err error) {
 	temp, err := os.MkdirTemp("", "meridian-edit")
 	if err != nil {
 		return nil, err
@@ -74,13 +79,19 @@ func (p *Files) load() (*configs.Bundle, error) {
 		path := filepath.Join(temp, name)
 		err = errors.Join(err, os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, text, 0o600))
 	}
-	if err == nil {
+	if err == nil && check {
 		_, err = node.Check(filepath.Join(temp, p.Main))
+	}
+	if err == nil {
+		b, err = configs.LoadSource(p.zone, filepath.Join(temp, p.Main))
+	}
+	if err == nil {
+		err = b.Err()
 	}
 	if err != nil {
 		return nil, fmt.Errorf("nothing was changed, because the result would be invalid:\n%s", strings.ReplaceAll(err.Error(), temp+"/", ""))
 	}
-	return configs.LoadBundle(filepath.Join(temp, p.Main))
+	return b, nil
 }
 
 // IncludeDirs returns the directories that a document's patterns need, even if they match nothing.
@@ -144,7 +155,7 @@ func copyPermissions(f *os.File, from string) error {
 
 // Edit changes the texts in memory. It fails if a text would then differ in more than the edit.
 func (p *Files) Edit(edits []importmerge.Edit) error {
-	expected := map[string]any{}
+	expected := map[string]object{}
 	for _, e := range edits {
 		file := p.Main
 		if strings.Contains(e.Path, "[") { // the entry may be in an included file
@@ -152,29 +163,38 @@ func (p *Files) Edit(edits []importmerge.Edit) error {
 			file, _ = filepath.Rel(p.Dir, at.File) // all files are inside dir
 			e.Path = at.Path
 		}
-		text := p.Texts[file]
 		if expected[file] == nil {
-			expected[file] = yamledit.Decode(text)
-		}
-		var err error
-		if entries, _ := e.Value.([]any); e.Append {
-			text, err = yamledit.Append(text, e.Path, entries...)
-		} else {
-			text, err = yamledit.Set(text, e.Path, e.Value)
-		}
-		if err != nil {
-			return fmt.Errorf("changing %s in %s: %w", e.Path, filepath.Join(p.Dir, file), err)
+			expected[file] = p.values(file)
 		}
 		applyEdit(expected[file], e)
-		p.put(file, text)
 	}
-	for file, want := range expected {
-		if !reflect.DeepEqual(yamledit.Decode(p.Texts[file]), want) {
-			return fmt.Errorf("nothing was changed, because the edit would also affect other entries of %s, "+
-				"for example through a YAML alias", filepath.Join(p.Dir, file))
+	return p.update(expected)
+}
+
+// update changes the texts of documents in memory, so that they have the given values.
+func (p *Files) update(documents map[string]object) error {
+	for _, file := range slices.Sorted(maps.Keys(documents)) {
+		if reflect.DeepEqual(p.values(file), documents[file]) {
+			continue
+		}
+		text, changes, err := yamledit.Update(p.Texts[file], documents[file])
+		if err != nil {
+			return fmt.Errorf("nothing was changed, because %s cannot be edited: %w", filepath.Join(p.Dir, file), err)
+		}
+		p.put(file, text)
+		for _, line := range changes {
+			p.Changes = append(p.Changes, filepath.Join(p.Dir, file)+": "+line)
 		}
 	}
 	return nil
+}
+
+// values decodes a document, which may be new or have only comments.
+func (p *Files) values(file string) object {
+	if values, ok := yamledit.Decode(p.Texts[file]).(object); ok {
+		return values
+	}
+	return object{}
 }
 
 // put sets the text of a file in memory.
@@ -186,7 +206,7 @@ func (p *Files) put(file string, text []byte) {
 
 // applyEdit changes plain JSON values. It does nothing if the path does not exist.
 func applyEdit(value any, e importmerge.Edit) {
-	steps := yamledit.PathSteps(e.Path)
+	steps := strings.FieldsFunc(e.Path, func(r rune) bool { return strings.ContainsRune(".[]", r) })
 	for _, step := range steps[:len(steps)-1] {
 		list, _ := value.([]any)
 		mapping, _ := value.(map[string]any)

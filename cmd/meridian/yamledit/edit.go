@@ -1,243 +1,297 @@
 package yamledit
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
-	"regexp"
+	"fmt"
+	"reflect"
 	"slices"
-	"strconv"
 	"strings"
 	"unicode/utf8"
 
 	"go.yaml.in/yaml/v4"
-
-	"meridian/configs/yamldoc"
 )
 
 type object = map[string]any
 
-// splice replaces the bytes from start to end of a text.
-type splice struct {
-	start, end int
-	text       string
-}
-
-// spliceYAML applies the splice that find returns, with the file's line endings. Comments and layout stay as they are.
-func spliceYAML(data []byte, find func(text string, root *yaml.Node) (splice, error)) ([]byte, error) {
-	if !utf8.Valid(data) {
-		return nil, errors.New("only UTF-8 files can be edited")
-	}
-	text := strings.TrimPrefix(string(data), "\ufeff")
-	var doc yaml.Node
-	if err := yaml.Unmarshal([]byte(text), &doc); err != nil {
-		return nil, err
-	}
-	s, err := find(text, yamlAt(&doc, "0"))
+// Update changes a text so that it decodes to want, which consists of plain JSON values. It rewrites only
+// the keys and entries that differ, and returns a line about each. The text may be empty.
+func Update(data []byte, want object) (out []byte, changes []string, err error) {
+	text, newline := strings.TrimPrefix(string(data), "\ufeff"), "\n"
+	mark := data[:len(data)-len(text)]
 	if strings.Contains(text, "\r\n") {
-		s.text = strings.ReplaceAll(s.text, "\n", "\r\n")
+		text, newline = strings.ReplaceAll(text, "\r\n", "\n"), "\r\n"
 	}
-	mark := len(data) - len(text)
-	return slices.Concat(data[:mark+s.start], []byte(s.text), data[mark+s.end:]), err
+	if !utf8.Valid(data) || strings.ContainsAny(text, "\r\u0085\u2028\u2029") {
+		return nil, nil, errors.New("it must be UTF-8, with LF or CRLF line endings")
+	}
+	if text != "" && !strings.HasSuffix(text, "\n") {
+		text += "\n"
+	}
+	e := &editor{source: newSource(text), isJSON: json.Valid([]byte(text))}
+	if text, err = e.document(want); err != nil {
+		return nil, nil, err
+	}
+	out = slices.Concat(mark, []byte(strings.ReplaceAll(text, "\n", newline)))
+	if !reflect.DeepEqual(Decode(out), want) {
+		return nil, nil, fmt.Errorf("the edit would also affect other entries, for example through a YAML alias; "+
+			"make these changes by hand:\n%s", strings.Join(e.changes, "\n"))
+	}
+	return out, e.changes, nil
 }
 
-// Append adds entries to the list at a path such as backends[2].pool.services, and creates
-// a top-level list if necessary. The caller must check the result.
-func Append(data []byte, path string, entries ...any) ([]byte, error) {
-	return spliceYAML(data, func(text string, root *yaml.Node) (splice, error) {
-		switch list := yamlAt(root, path); {
-		case list != nil && list.Kind != yaml.SequenceNode, list == nil && strings.Contains(path, "."):
-			return splice{}, errors.New("the list is missing or is a YAML alias; edit the file by hand")
-		case list != nil && list.Style&yaml.FlowStyle != 0:
-			flow := flowValue(text, entries)
-			return appendFlow(text, list, flow[1:len(flow)-1])
-		case list != nil:
-			at, indent := blockListEnd(text, list)
-			return splice{at, at, blockEntries(entries, strings.Repeat(" ", indent))}, nil
-		case root != nil && root.Style&yaml.FlowStyle != 0:
-			return appendFlow(text, root, strconv.Quote(path)+": "+flowValue(text, entries))
-		case text != "":
-			path = "\n" + path
-		}
-		return splice{len(text), len(text), path + ":" + blockEntries(entries, "  ") + "\n"}, nil
-	})
+// editor builds the new text of each node from the old one.
+type editor struct {
+	source
+	isJSON  bool
+	changes []string
 }
 
-// PathSteps splits a path into its keys and indexes.
-func PathSteps(path string) []string {
-	return strings.FieldsFunc(path, func(r rune) bool { return strings.ContainsRune(".[]", r) })
+func (e *editor) document(want object) (string, error) {
+	var doc yaml.Node
+	if err := yaml.Unmarshal([]byte(e.text), &doc); err != nil {
+		return "", err
+	}
+	if old, ok := Decode([]byte(e.text)).(object); ok {
+		root := doc.Content[0]
+		return e.text[:e.start(root)] + e.collection(root, old, want, "") + e.text[e.end(root):], nil
+	}
+	text := e.text // it has only comments
+	for _, m := range members(want) {
+		e.note("", "+", m)
+		text += e.format(m, "", true) + "\n"
+	}
+	return text, nil
 }
 
-// yamlAt returns the node at a path, or nil.
-func yamlAt(n *yaml.Node, path string) *yaml.Node {
-	for _, step := range PathSteps(path) {
-		parent := n
-		n = nil
-		for i := 0; parent != nil && i < len(parent.Content); i++ {
-			if strconv.Itoa(i) == step || parent.Kind == yaml.MappingNode && i%2 == 1 && parent.Content[i-1].Value == step {
-				n = parent.Content[i]
-			}
+// member is a key of a mapping with its value, or an entry of a list.
+type member struct {
+	id    string // the key, or the EntryID
+	isKey bool
+	value any
+}
+
+func members(v any) (out []member) {
+	mapping, _ := v.(object)
+	for _, key := range Keys(mapping) {
+		out = append(out, member{key, true, mapping[key]})
+	}
+	list, _ := v.([]any)
+	for _, entry := range list {
+		out = append(out, member{EntryID(entry), false, entry})
+	}
+	return out
+}
+
+// EntryID returns the text by which an entry of a list is recognized after a change.
+func EntryID(entry any) string {
+	m, _ := entry.(object)
+	for _, key := range []string{"name", "id", "region", "location"} {
+		if text, ok := m[key].(string); ok {
+			return text
 		}
 	}
-	return n
+	return Flow(entry)
 }
 
-// blockListEnd returns the end of the last line of a list, and the indentation of its dashes.
-func blockListEnd(text string, list *yaml.Node) (end, indent int) {
-	offset := yamlOffset(text, list.Line, 1)
-	for line := range strings.Lines(text[offset:]) {
-		if depth, dash := indentOf(line); dash {
-			return blockEnd(text, offset, depth), depth
-		}
-		offset += len(line)
+func (m member) path(parent string) string {
+	if m.isKey {
+		return strings.TrimPrefix(parent+"."+m.id, ".")
 	}
-	return len(text), 0
+	return parent + "[" + m.id + "]"
 }
 
-// indentOf returns the indentation of a line, and whether it begins an entry of a list.
-func indentOf(line string) (depth int, dash bool) {
-	content := strings.TrimSpace(line)
-	return len(line) - len(strings.TrimLeft(line, " ")), content == "-" || strings.HasPrefix(content, "- ")
+// item is a member in the text.
+type item struct {
+	member
+	node       *yaml.Node // of the value
+	start, end int
+	before     string // the text since the previous item
+	kept       bool
 }
 
-// blockEnd returns the end of the lines from an offset that are deeper than an indentation, or are list entries
-// with that indentation. It returns 0 if there are none.
-func blockEnd(text string, offset, indent int) (end int) {
-	for line := range strings.Lines(text[offset:]) {
-		content := strings.TrimSpace(line)
-		switch depth, dash := indentOf(line); {
-		case content == "":
-		case depth > indent, depth == indent && dash, strings.ContainsAny(content[:1], "]}"):
-			end = offset + len(strings.TrimRight(line, "\r\n"))
-		case content[0] != '#':
-			return end
-		}
-		offset += len(line)
-	}
-	return end
-}
-
-func flowTokens(text string) [][]int {
-	tokens := regexp.MustCompile(`"(?:[^"\\]|\\.)*"|'[^']*'|#.*|[\[\]{},:]|[^\s\[\]{},]+`)
-	return tokens.FindAllStringIndex(text, -1)
-}
-
-// appendFlow returns the insertion that adds an item to a list or mapping in brackets.
-func appendFlow(text string, n *yaml.Node, item string) (s splice, err error) {
-	start, depth := yamlOffset(text, n.Line, n.Column), 0
-	for _, span := range flowTokens(text[start:]) {
-		separator := ", "
-		switch text[start+span[0]] {
-		case '#':
+// items returns the members of a collection in the order of the text.
+func (e *editor) items(n *yaml.Node, old any) (out []*item) {
+	mapping, isMapping := old.(object)
+	list, _ := old.([]any)
+	at := e.start(n)
+	column := e.column(at)
+	for i, child := range n.Content {
+		next := &item{node: child, start: e.offset(child)}
+		switch {
+		case isMapping && i%2 == 0:
 			continue
-		case '[', '{':
-			depth, separator = depth+1, ""
-		case ',':
-			separator = " "
-		case ']', '}':
-			if depth--; depth == 0 {
-				s.text += item
-				return s, nil
+		case isMapping:
+			key := n.Content[i-1]
+			next.member, next.start = member{key.Value, true, mapping[key.Value]}, e.offset(key)
+		default:
+			next.member = member{EntryID(list[i]), false, list[i]}
+		}
+		if next.end = e.end(child); isBlock(n) {
+			next.start, next.end = e.skip(at), e.blockEnd(next.end, column)
+		}
+		next.before, at = e.text[min(at, next.start):next.start], next.end
+		out = append(out, next)
+	}
+	return out
+}
+
+// piece is a member of the new text.
+type piece struct {
+	text string
+	old  *item // nil if the member is new
+}
+
+// collection returns the new text of a mapping or list. Keys keep their order, and entries get that of want.
+func (e *editor) collection(n *yaml.Node, old, want any, path string) string {
+	items, indent := e.items(n, old), strings.Repeat(" ", e.column(e.start(n)))
+	wanted, found := members(want), map[string][]*item{}
+	for _, it := range items {
+		found[it.id] = append(found[it.id], it)
+	}
+	if n.Kind == yaml.MappingNode {
+		place := func(m member) int { return append(found[m.id], &item{start: len(e.text)})[0].start }
+		slices.SortStableFunc(wanted, func(a, b member) int { return place(a) - place(b) })
+	}
+	var pieces []piece
+	for _, m := range wanted {
+		same := found[m.id]
+		if len(same) == 0 {
+			e.note(path, "+", m)
+			pieces = append(pieces, piece{text: e.format(m, indent, isBlock(n))})
+			continue
+		}
+		i := max(0, slices.IndexFunc(same, func(it *item) bool { return reflect.DeepEqual(it.value, m.value) }))
+		it := same[i]
+		it.kept, found[m.id] = true, slices.Delete(same, i, i+1)
+		pieces = append(pieces, piece{e.update(it, m, path, indent, isBlock(n)), it})
+	}
+	for _, it := range items {
+		if !it.kept {
+			e.note(path, "-", it.member)
+		}
+	}
+	if isBlock(n) {
+		return joinBlock(items, pieces, indent)
+	}
+	return e.joinFlow(n, items, pieces)
+}
+
+// update returns the new text of an item.
+func (e *editor) update(it *item, want member, parent, indent string, inBlock bool) string {
+	if reflect.DeepEqual(it.value, want.value) {
+		return e.text[it.start:it.end]
+	}
+	n, path := it.node, want.path(parent)
+	head, tail := e.text[it.start:e.start(n)], e.text[e.end(n):it.end]
+	if len(n.Content) > 0 && len(members(want.value)) > 0 && reflect.TypeOf(it.value) == reflect.TypeOf(want.value) {
+		return head + e.collection(n, it.value, want.value, path) + tail
+	}
+	e.noteChange(path, it.value, want.value)
+	if text, ok := e.literal(n, want.value); ok {
+		return head + text + tail
+	}
+	first, rest, isLong := strings.Cut(e.format(want, indent, inBlock), "\n")
+	switch {
+	case isLong:
+		return first + tail + "\n" + rest
+	case isBlock(n):
+		return first + tail
+	}
+	return head + e.flow(want.value) + tail
+}
+
+// literal returns a literal block (|) with another text, and the same first line and indentation.
+func (e *editor) literal(n *yaml.Node, want any) (string, bool) {
+	text, _ := want.(string)
+	header, body, _ := strings.Cut(e.text[e.start(n):e.end(n)], "\n")
+	if n.Style&yaml.LiteralStyle == 0 || !strings.HasSuffix(n.Value, "\n") || strings.TrimSpace(text)+"\n" != text {
+		return "", false
+	}
+	body = strings.TrimLeft(body, "\n")
+	indent := body[:len(body)-len(strings.TrimLeft(body, " "))]
+	for line := range strings.Lines(text) {
+		header += strings.TrimRight("\n"+indent+strings.TrimSuffix(line, "\n"), " ")
+	}
+	return header, true
+}
+
+// joinBlock keeps the comment lines between items, even if the next item is deleted.
+func joinBlock(items []*item, pieces []piece, indent string) string {
+	comments, orphans := map[*item]string{}, ""
+	for _, it := range items {
+		lines := it.before[:max(0, strings.LastIndexByte(it.before, '\n'))]
+		if it.kept {
+			comments[it], orphans = orphans+lines, ""
+		} else if strings.Contains(lines, "#") {
+			orphans += lines
+		}
+	}
+	var out strings.Builder
+	for _, p := range pieces {
+		out.WriteString(comments[p.old] + "\n" + indent + p.text)
+	}
+	return strings.TrimLeft(out.String()+orphans, " \n")
+}
+
+// joinFlow keeps the separator after each item, which may have a comment about it.
+func (e *editor) joinFlow(n *yaml.Node, items []*item, pieces []piece) string {
+	if len(items) == 0 {
+		items = []*item{{before: "{", end: e.start(n) + 1}} // an empty document
+	}
+	usual, after := ", ", map[*item]string{}
+	if i := strings.LastIndexByte(items[0].before, '\n'); i >= 0 {
+		usual = "," + items[0].before[i:]
+	}
+	for i, it := range items[1:] {
+		after[items[i]] = it.before
+	}
+	var out strings.Builder
+	for i, p := range pieces {
+		if out.WriteString(p.text); i < len(pieces)-1 || strings.Contains(after[p.old], "#") {
+			out.WriteString(cmp.Or(after[p.old], usual))
+		}
+	}
+	return items[0].before + out.String() + e.text[items[len(items)-1].end:e.end(n)]
+}
+
+// note records that a member of the collection at a path was added (+) or removed (-).
+func (e *editor) note(path, sign string, m member) {
+	list, _ := m.value.([]any)
+	switch {
+	case m.isKey && len(list) > 0:
+		for _, entry := range members(list) {
+			e.note(m.path(path), sign, entry)
+		}
+	case m.isKey:
+		e.changes = append(e.changes, fmt.Sprintf("%s: %s %s", m.path(path), sign, Flow(m.value)))
+	case sign == "-":
+		e.changes = append(e.changes, fmt.Sprintf("%s: - %s", path, m.id))
+	default:
+		e.changes = append(e.changes, fmt.Sprintf("%s: + %s", path, Flow(m.value)))
+	}
+}
+
+// noteChange records a changed value, or the changed lines of a text.
+func (e *editor) noteChange(path string, old, want any) {
+	before, _ := old.(string)
+	after, _ := want.(string)
+	if !strings.Contains(before+after, "\n") {
+		e.changes = append(e.changes, fmt.Sprintf("%s: %s -> %s", path, Flow(old), Flow(want)))
+		return
+	}
+	sides, onSides := [][]string{strings.Split(before, "\n"), strings.Split(after, "\n")}, map[string]int{}
+	for i, lines := range sides {
+		for _, line := range lines {
+			onSides[line] |= 1 << i
+		}
+	}
+	for i, lines := range sides {
+		for _, line := range lines {
+			if onSides[line] == 1<<i && line != "" {
+				e.changes = append(e.changes, fmt.Sprintf("%s: %c %s", path, "-+"[i], line))
 			}
 		}
-		s = splice{start + span[1], start + span[1], separator}
 	}
-	return splice{}, errors.New("the end of the list was not found; edit the file by hand")
-}
-
-func yamlOffset(text string, line, column int) int {
-	rest := text
-	for range line - 1 {
-		_, rest, _ = strings.Cut(rest, "\n")
-	}
-	for range column - 1 {
-		_, size := utf8.DecodeRuneInString(rest)
-		rest = rest[size:]
-	}
-	return len(text) - len(rest)
-}
-
-// Set is like Append, but adds or replaces the key at a path. The mapping that holds it must exist.
-func Set(data []byte, path string, value any) ([]byte, error) {
-	return spliceYAML(data, func(text string, root *yaml.Node) (splice, error) {
-		dot := strings.LastIndex(path, ".")
-		parent, key := yamlAt(root, path[:dot+1]), path[dot+1:]
-		if parent == nil || parent.Kind != yaml.MappingNode {
-			return splice{}, errors.New("the mapping is missing or is a YAML alias; edit the file by hand")
-		}
-		if parent.Style&yaml.FlowStyle != 0 {
-			return setInFlow(text, parent, key, value)
-		}
-		s, err := setInBlock(text, parent, key, value)
-		if lines, _ := value.(string); s.end == len(text) && strings.HasSuffix(lines, "\n") {
-			s.text += "\n" // the last line break of a literal block is part of its value
-		}
-		return s, err
-	})
-}
-
-// Delete is like Append, but removes the entry at a path such as backends[2].
-func Delete(data []byte, path string) ([]byte, error) {
-	return spliceYAML(data, func(text string, root *yaml.Node) (splice, error) {
-		entry, listPath := yamlAt(root, path), path[:max(0, strings.LastIndex(path, "["))]
-		var entries []any
-		list := yamlAt(root, listPath)
-		if entry == nil || list.Decode(&entries) != nil {
-			return splice{}, errors.New(path + " is part of a YAML alias; edit the file by hand")
-		}
-		if i := slices.Index(list.Content, entry); list.Style&yaml.FlowStyle != 0 {
-			return setInFlow(text, root, listPath, slices.Delete(entries, i, i+1))
-		}
-		start := strings.TrimSuffix(text[:yamlOffset(text, entry.Line, 1)-1], "\r")
-		return splice{len(start), blockValueEnd(text, &yaml.Node{Line: entry.Line, Column: entry.Column - 1}), ""}, nil
-	})
-}
-
-func setInFlow(text string, parent *yaml.Node, key string, value any) (splice, error) {
-	encoded := flowValue(text, value)
-	old := yamlAt(parent, key)
-	if old == nil {
-		return appendFlow(text, parent, flowValue(text, key)+": "+encoded)
-	}
-	start, depth := yamlOffset(text, old.Line, old.Column), 0
-	for _, span := range flowTokens(text[start:]) {
-		switch text[start+span[0]] {
-		case '[', '{':
-			depth++
-		case ']', '}':
-			depth--
-		}
-		if depth == 0 {
-			return splice{start, start + span[1], encoded}, nil
-		}
-	}
-	return splice{}, errors.New("the end of " + strconv.Quote(key) + " was not found; edit the file by hand")
-}
-
-func setInBlock(text string, parent *yaml.Node, key string, value any) (splice, error) {
-	indent := strings.Repeat(" ", parent.Content[0].Column-1)
-	entry := key + ":" + blockYAML(value, indent+"  ")
-	if lines, _ := value.(string); indent == "" && strings.Contains(lines, "\n") {
-		data, _ := json.Marshal(object{key: lines}) // every string can be encoded
-		literal, err := yamldoc.FormatYAML(data, "")
-		if err != nil {
-			return splice{}, err
-		}
-		entry = strings.TrimSuffix(string(literal), "\n")
-	}
-	var last *yaml.Node
-	for i := 0; i < len(parent.Content); i += 2 {
-		if last = parent.Content[i]; last.Value == key {
-			return splice{yamlOffset(text, last.Line, last.Column), blockValueEnd(text, last), entry}, nil
-		}
-	}
-	end := blockValueEnd(text, last)
-	return splice{end, end, "\n" + indent + entry}, nil
-}
-
-// blockValueEnd returns the end of the last line that belongs to a key of a block mapping.
-func blockValueEnd(text string, key *yaml.Node) int {
-	start := yamlOffset(text, key.Line, 1)
-	first, _, _ := strings.Cut(text[start:], "\n")
-	end := start + len(strings.TrimSuffix(first, "\r"))
-	return max(end, blockEnd(text, end, key.Column-1))
 }

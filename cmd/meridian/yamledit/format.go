@@ -43,13 +43,34 @@ func Keys(m map[string]any) []string {
 	return keys
 }
 
-// flowValue formats a value on one line, as JSON if the document is.
-func flowValue(document string, value any) string {
-	if !json.Valid([]byte(document)) {
+// flow formats a value on one line, as JSON if the document is.
+func (e *editor) flow(value any) string {
+	if !e.isJSON {
 		return Flow(value)
 	}
 	data, _ := json.Marshal(value) // it was decoded from JSON
 	return string(data)
+}
+
+// format returns the text of a new member of a collection that has an indentation.
+func (e *editor) format(m member, indent string, inBlock bool) string {
+	lines, _ := m.value.(string)
+	list, _ := m.value.([]any)
+	switch {
+	case !inBlock && m.isKey:
+		return e.flow(m.id) + ": " + e.flow(m.value)
+	case !inBlock:
+		return e.flow(m.value)
+	case !m.isKey:
+		return strings.TrimSpace(blockEntries([]any{m.value}, indent))
+	case indent == "" && len(list) > 0:
+		return m.id + ":" + blockEntries(list, "  ")
+	case indent == "" && strings.Contains(lines, "\n"):
+		data, _ := json.Marshal(object{m.id: lines}) // every string can be encoded
+		literal, _ := yamldoc.FormatYAML(data, "")   // Update checks the result
+		return strings.TrimSuffix(string(literal), "\n")
+	}
+	return Flow(m.id) + ":" + blockYAML(m.value, indent+"  ")
 }
 
 // blockEntries formats the entries of a block list. Each begins a line, and has only that line if it is short.
