@@ -21,6 +21,7 @@ import (
 func newPlan(a *globalFlags) *cobra.Command {
 	return group("plan",
 		newPlanShow(a), newPlanApply(a),
+		newPlanPull(a),
 		listCommand(a, &cobra.Command{Use: "history"}, "plans", (*client.Client).PlanHistory, writePlans),
 		subcommand("diff [FROM [TO]]",
 			runQuery(a, func(ctx context.Context, c *client.Client, args []string) (api.PlanDiff, error) {
