@@ -95,7 +95,7 @@ func (p *Files) checkNewFile(name string, data []byte) (exists bool, err error) 
 	if err != nil {
 		return false, err
 	}
-	defer func() { _ = root.Close() }() // read only
+	defer func() { _ = root.Close() }()
 	old, err := root.ReadFile(name) // it fails for a link that leaves the directory
 	switch {
 	case err == nil && !bytes.Equal(old, data):
