@@ -37,7 +37,7 @@ func (m *Monitor) endDisputedOutage(w *watch, r Result) Result {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if health, _ := w.tracker.Health(); health == routing.Down {
+	if w.tracker.health == routing.Down {
 		r.Reason = ReasonOK
 	}
 	return r

@@ -29,7 +29,7 @@ func TestDrillIsNoFlap(t *testing.T) {
 			now = now.Add(time.Second)
 			tracker.Observe(now, Result{At: now, Reason: reason})
 		}
-		if got, _ := tracker.Health(); got != c.want {
+		if got := tracker.health; got != c.want {
 			t.Errorf("%s: got %s, want %s", c.name, got, c.want)
 		}
 	}

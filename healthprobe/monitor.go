@@ -325,8 +325,7 @@ func (m *Monitor) adopt(t Target, added bool) {
 	delete(m.warm, t.ID)
 	m.watches.byID[t.ID] = w
 	m.watches.recount(w)
-	h, _ := w.tracker.Health()
-	m.metrics.health(t.ID, h)
+	m.metrics.health(t.ID, w.tracker.health)
 	if m.started {
 		m.launch(w)
 	}

@@ -66,9 +66,6 @@ func NewTracker(id TargetID, c Check, now time.Time) Tracker {
 	return t
 }
 
-// Health returns the health status and the time of its last change.
-func (t *Tracker) Health() (routing.Health, time.Time) { return t.health, t.since }
-
 // votesDown reports whether the target is down and not merely on hold.
 func (t *Tracker) votesDown() bool { return t.health == routing.Down && !t.holding }
 

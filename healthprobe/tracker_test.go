@@ -88,7 +88,7 @@ func TestTrackerScripts(t *testing.T) {
 			if got := healths(changes); got != tc.changes {
 				t.Errorf("changes of %q: got %q want %q", tc.script, got, tc.changes)
 			}
-			if got, _ := tracker.Health(); got != tc.want {
+			if got := tracker.health; got != tc.want {
 				t.Errorf("verdict after %q: got %v want %v", tc.script, got, tc.want)
 			}
 		})
@@ -237,11 +237,11 @@ func TestTrackerEqualsTwin(t *testing.T) {
 		for i, r := range reasons {
 			// An hour apart: every flap is forgotten, the hold-down stays out of it.
 			at := epochStart().Add(time.Duration(i) * time.Hour)
-			before, _ := tracker.Health()
+			before := tracker.health
 			drops := tracker.Drops(Result{At: at, Reason: r})
 			change, changed := tracker.Observe(at, Result{At: at, Reason: r})
 			twin.results = append(twin.results, r)
-			got, _ := tracker.Health()
+			got := tracker.health
 			if want := twin.verdict(); got != want {
 				t.Fatalf("after %v: got %v want %v", reasons[:i+1], got, want)
 			}

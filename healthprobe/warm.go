@@ -100,8 +100,7 @@ func (m *Monitor) Import(data []byte, age time.Duration) error {
 		if ok && warm.Place == w.target.Place() && !w.tracker.proven {
 			m.restore(w, warm, time.Now())
 			m.watches.recount(w)
-			h, _ := w.tracker.Health()
-			m.metrics.health(id, h)
+			m.metrics.health(id, w.tracker.health)
 		}
 		delete(found, id)
 	}

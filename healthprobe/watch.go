@@ -54,8 +54,8 @@ type watch struct {
 
 // census is w's part of the census.
 func (w *watch) census() census {
-	switch h, _ := w.tracker.Health(); {
-	case h == routing.Down:
+	switch {
+	case w.tracker.health == routing.Down:
 		return census{}
 	case w.last.unanswered():
 		return census{alive: 1, unanswered: 1}

@@ -238,8 +238,7 @@ func (m *Monitor) receive(w *watch, r Result, epoch uint64) (since time.Time, do
 	if m.self.isolated || m.watches.census.suspicious() || w.tracker.Drops(r) || !w.tracker.proven {
 		return r.At.Add(-reuse), true, true
 	}
-	health, _ := w.tracker.Health()
-	return now.Add(-referenceEvery), health == routing.Down, true
+	return now.Add(-referenceEvery), w.tracker.health == routing.Down, true
 }
 
 // current reports whether a result of w begun in epoch may count. The lock is

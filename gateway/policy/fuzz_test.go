@@ -73,7 +73,7 @@ func FuzzRun(f *testing.F) {
 		x.Request.HTTP.Header[name] = []string{value}
 		original := *x.Request.HTTP.URL
 		x.Request.Original, x.ClientHeader = &original, x.Request.HTTP.Header.Clone()
-		x.Request.SetBody([]byte(body))
+		x.Request.SetReservedBody(nil, []byte(body))
 		x.Variables = map[string]expr.Value{name: expr.Text(value)}
 		x.Trace = func(TraceEntry) {}
 		h := &fakeHost{forward: func(_ context.Context, x *Exchange, _ Forward) error {

@@ -77,12 +77,9 @@ func (r *Request) PartlyRead() bool { return r.content.readStarted && !r.content
 // Waited returns how long Body has waited for the client.
 func (r *Request) Waited() time.Duration { return r.content.waited }
 
-// SetBody replaces the body. data is kept, not copied.
-func (r *Request) SetBody(data []byte) { r.SetReservedBody(nil, data) }
-
 // Rewind resets HTTP.Body for another attempt and reports whether the body is buffered.
-// Unless Body or SetBody was called earlier, the body is a stream and cannot be sent
-// twice.
+// Unless Body or SetReservedBody was called earlier, the body is a stream and cannot be
+// sent twice.
 func (r *Request) Rewind() bool {
 	if !r.content.rewind(r.message()) {
 		return false
