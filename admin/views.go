@@ -112,8 +112,7 @@ func FailoverOf(m api.MonitorConfig, ttl uint32) api.Failover {
 // withFailover returns p with the failover times of its monitor settings.
 func withFailover(p api.Profile) api.Profile {
 	if p.Monitor != nil {
-		f := FailoverOf(*p.Monitor, p.TTL)
-		p.Failover = &f
+		p.Failover = new(FailoverOf(*p.Monitor, p.TTL))
 	}
 	return p
 }

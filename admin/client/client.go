@@ -175,8 +175,7 @@ func (c *Client) do(ctx context.Context, req call) (*http.Response, error) {
 			refusal = cmp.Or(refusal, fmt.Errorf("request to %s: %w", s.name, err))
 			continue
 		}
-		var unknown *UnknownError
-		if !isUnanswered(err) || errors.As(err, &unknown) || errors.Is(ctx.Err(), context.Canceled) {
+		if !isUnanswered(err) || errors.As(err, new(*UnknownError)) || errors.Is(ctx.Err(), context.Canceled) {
 			return nil, fmt.Errorf("request to %s: %w", s.name, err)
 		}
 		failed.Servers, failed.Errs = append(failed.Servers, s.name), append(failed.Errs, err)

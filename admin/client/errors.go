@@ -98,8 +98,7 @@ var errNoResponse = errors.New("no response in time")
 
 // isUnanswered reports whether err means that a request got no response.
 func isUnanswered(err error) bool {
-	var transport *url.Error
-	return errors.As(err, &transport) || errors.Is(err, errNoResponse)
+	return errors.As(err, new(*url.Error)) || errors.Is(err, errNoResponse)
 }
 
 // isDial reports whether err occurred while dialing.
@@ -110,9 +109,7 @@ func isDial(err error) bool {
 
 // isUnsent reports whether err occurred before any part of the request was sent.
 func isUnsent(err error) bool {
-	var unsent *unsentError
-	var unknown *UnknownError
-	return errors.As(err, &unsent) && !errors.As(err, &unknown)
+	return errors.As(err, new(*unsentError)) && !errors.As(err, new(*UnknownError))
 }
 
 // isInconclusive reports whether err is an error response that leaves open whether the
@@ -128,6 +125,5 @@ func isInconclusive(err error) bool {
 // isTransportError reports whether err is an error other than an error response from
 // the server.
 func isTransportError(err error) bool {
-	var f *api.Fault
-	return err != nil && !errors.As(err, &f)
+	return err != nil && !errors.As(err, new(*api.Fault))
 }

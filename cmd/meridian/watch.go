@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"meridian/cmd/meridian/output"
+	"meridian/internal/backoff"
 )
 
 // watchInterval is the refresh interval of --watch.
@@ -40,17 +41,12 @@ func addWatchFlag(cmd *cobra.Command) {
 // show whether this is the first call: an error then indicates wrong usage or an
 // unreachable node, while later errors may be temporary.
 func watch(ctx context.Context, show func(first bool) error) error {
-	tick := time.NewTicker(watchInterval)
-	defer tick.Stop()
-	for first := true; ; first = false {
-		var exit exitError
-		if err := show(first); err != nil && !errors.As(err, &exit) {
+	first := true
+	for range backoff.Polls(ctx.Done(), watchInterval) {
+		if err := show(first); err != nil && !errors.As(err, new(exitError)) {
 			return err
 		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return nil
-		}
+		first = false
 	}
+	return nil
 }

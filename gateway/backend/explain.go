@@ -79,9 +79,7 @@ func (t *Target) listMembers(out *Explanation, s selector, now time.Time) {
 		out.Refused = t.invalid.Error()
 	case t.single != nil:
 		out.Members = []MemberExplanation{t.single.explain(s.whyDenied(1), now)}
-		if out.Members[0].Why == "" {
-			out.Members[0].Why = whyChosen
-		}
+		out.Members[0].Why = cmp.Or(out.Members[0].Why, whyChosen)
 	}
 }
 

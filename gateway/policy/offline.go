@@ -129,8 +129,7 @@ func (o TestOptions) validate() error {
 		return fmt.Errorf("testing a policy: the request has no absolute URL")
 	}
 	for _, a := range o.Answers {
-		var failure *Failure
-		if _, err := answerOf(a); err != nil && !errors.As(err, &failure) {
+		if _, err := answerOf(a); err != nil && !errors.As(err, new(*Failure)) {
 			return err
 		}
 	}

@@ -98,8 +98,7 @@ func (o *retry) pause(ctx context.Context, r *run, self *step, d time.Duration) 
 // repeated, but not if the condition cannot be evaluated, for example because
 // there is no response.
 func (o *retry) again(r *run, err error) bool {
-	var failure *Failure
-	if err != nil && !errors.As(err, &failure) {
+	if err != nil && !errors.As(err, new(*Failure)) {
 		return false
 	}
 	again := false

@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -227,10 +228,7 @@ func (t *term) name(r *run) string {
 
 // invalid returns the error for a value that the attribute does not allow.
 func (t *term) invalid(value string) error {
-	why := t.attr.check(value)
-	if why == "" {
-		why = fmt.Sprintf("is %q", value)
-	}
+	why := cmp.Or(t.attr.check(value), fmt.Sprintf("is %q", value))
 	return &valueError{fmt.Sprintf("%s %s", t.attr.name, why)}
 }
 

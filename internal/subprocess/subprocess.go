@@ -1,6 +1,7 @@
 package subprocess
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -118,8 +119,5 @@ func tail(name string) string {
 		return err.Error()
 	}
 	end, _ := io.ReadAll(io.NewSectionReader(f, max(0, info.Size()-lastWords), lastWords)) // what was read is shown
-	if text := strings.TrimSpace(string(end)); text != "" {
-		return text
-	}
-	return "nothing"
+	return cmp.Or(strings.TrimSpace(string(end)), "nothing")
 }

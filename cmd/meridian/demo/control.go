@@ -1,6 +1,7 @@
 package demo
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -151,9 +152,7 @@ func Command(ctx context.Context, runtime string, dnsPort int, action, location 
 	if _, err := findPlace(location); err != nil {
 		return err
 	}
-	if runtime == "" {
-		runtime = RuntimeDir()
-	}
+	runtime = cmp.Or(runtime, RuntimeDir())
 	transport := &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 		return (&net.Dialer{Timeout: time.Second}).DialContext(ctx, "unix", socketPath(runtime, dnsPort))
 	}}

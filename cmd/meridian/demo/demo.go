@@ -1,6 +1,7 @@
 package demo
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -60,9 +61,7 @@ func (o *Options) validate() error {
 	if o.Pause < 0 || o.Pause > time.Minute {
 		return fmt.Errorf("pause %v: must be between 0 and 1m", o.Pause)
 	}
-	if o.Runtime == "" {
-		o.Runtime = RuntimeDir()
-	}
+	o.Runtime = cmp.Or(o.Runtime, RuntimeDir())
 	if o.Out == nil {
 		o.Out = io.Discard
 	}
@@ -188,18 +187,12 @@ func (d *Demo) runningSites() []*site {
 // poll calls holds at the given interval until it returns true or an error, or until
 // ctx is canceled.
 func poll(ctx context.Context, every time.Duration, holds func() (bool, error)) error {
-	ticker := time.NewTicker(every)
-	defer ticker.Stop()
-	for {
+	for range backoff.Polls(ctx.Done(), every) {
 		if ok, err := holds(); ok || err != nil {
 			return err
 		}
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
 	}
+	return ctx.Err()
 }
 
 // sleep waits for d, or until ctx is canceled.

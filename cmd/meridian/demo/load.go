@@ -12,6 +12,7 @@ import (
 
 	"github.com/miekg/dns"
 
+	"meridian/internal/backoff"
 	"meridian/routing"
 )
 
@@ -57,15 +58,10 @@ func newTraffic[C any]() *traffic[C] { return &traffic[C]{quit: make(chan struct
 func (t *traffic[C]) run(every time.Duration, send func(i int) (count func(*C)), end func()) {
 	t.done.Go(func() {
 		defer end()
-		ticker := time.NewTicker(every)
-		defer ticker.Stop()
-		for i := 0; ; i++ {
-			select {
-			case <-ticker.C:
-			case <-t.quit:
-				return
-			}
+		i := 0
+		for range backoff.Ticks(t.quit, every) {
 			count := send(i)
+			i++
 			t.mu.Lock()
 			count(&t.all)
 			t.mu.Unlock()

@@ -3,6 +3,7 @@ package azure
 import (
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"meridian/configs/importing"
@@ -146,10 +147,8 @@ func (im *importer) companionPolicy(at node, text string) {
 
 // isRoot reports whether dir is the directory that contains apis/.
 func (im *importer) isRoot(dir string) bool {
-	for _, e := range im.elements[apis] {
-		if _, above, kind := directories(e.at.file); kind == "apis" && path.Dir(above) == dir {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(im.elements[apis], func(e *element) bool {
+		_, above, kind := directories(e.at.file)
+		return kind == "apis" && path.Dir(above) == dir
+	})
 }

@@ -59,8 +59,7 @@ func (r Rule) normalized() Rule {
 	r.Interval = clamp(r.Interval, 0, maxTime)
 	r.TripDuration = clamp(r.TripDuration, 0, maxTime)
 	if r.HalfOpen != nil {
-		h := r.HalfOpen.normalized(r.TripDuration)
-		r.HalfOpen = &h
+		r.HalfOpen = new(r.HalfOpen.normalized(r.TripDuration))
 	}
 	return r
 }

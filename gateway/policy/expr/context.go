@@ -1,6 +1,7 @@
 package expr
 
 import (
+	"cmp"
 	"net/url"
 	"reflect"
 	"strings"
@@ -98,9 +99,7 @@ func stringFields[T any]() []member {
 		if name == "-" || field.Type.Kind() != reflect.String {
 			continue
 		}
-		if name == "" {
-			name = words.Replace(field.Name)
-		}
+		name = cmp.Or(name, words.Replace(field.Name))
 		rows = append(rows, member{name + " string", func(_ *frame, a []Value) Value {
 			return Text(reflect.ValueOf(a[0].o).Elem().Field(i).String())
 		}})

@@ -150,6 +150,5 @@ func (p *permanentError) Unwrap() error { return p.error }
 // IsPermanent reports whether the server rejected a request with a permanent status, or
 // its address is not allowed.
 func IsPermanent(err error) bool {
-	var permanent *permanentError
-	return errors.As(err, &permanent)
+	return errors.As(err, new(*permanentError))
 }

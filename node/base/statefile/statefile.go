@@ -74,8 +74,7 @@ func (d *Dir) Disk() *store.Store { return d.disk }
 // Exists reports whether a state file exists, even if it is damaged.
 func (d *Dir) Exists(name string) bool {
 	_, err := d.disk.Load(name)
-	var lost *store.LostError
-	return err == nil || errors.As(err, &lost)
+	return err == nil || errors.As(err, new(*store.LostError))
 }
 
 // Load reads a state file at start-up. If the file is damaged but its previous

@@ -75,12 +75,8 @@ func (p ParentDS) hasSilentParent() bool { return p.Parent != "." && len(p.Faile
 // includes reports whether all of the hosts are servers of up. Names are compared only if
 // addresses are missing, because a name can move between providers.
 func (up parent) includes(hosts []host) bool {
-	for _, h := range hosts {
-		if !slices.ContainsFunc(up.hosts, h.sameServer) {
-			return false
-		}
-	}
-	return len(hosts) > 0
+	unlisted := func(h host) bool { return !slices.ContainsFunc(up.hosts, h.sameServer) }
+	return len(hosts) > 0 && !slices.ContainsFunc(hosts, unlisted)
 }
 
 func (h host) sameServer(other host) bool {

@@ -1,6 +1,7 @@
 package lookup
 
 import (
+	"maps"
 	"net/netip"
 	"slices"
 	"time"
@@ -14,10 +15,7 @@ import (
 // staticNames returns the data of the endpoint and probe host names that are static records of the
 // plan's zones. A resolver could only get it from this cluster, later or not at all.
 func staticNames(l *snapshot.Live) map[dnswire.Name]*resolver.Local {
-	names := l.ResolvedNames()
-	for name := range l.Index.Unprobed {
-		names = append(names, name)
-	}
+	names := slices.AppendSeq(l.ResolvedNames(), maps.Keys(l.Index.Unprobed))
 	for i := range l.Service.Monitors {
 		if m := &l.Service.Monitors[i]; !m.Addr.IsValid() {
 			if name, err := dnswire.ParseHostName(m.Host); err == nil {

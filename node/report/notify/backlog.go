@@ -38,9 +38,7 @@ func withoutEnded(notices []Notice) (kept, ended []Notice) {
 	for i := range notices {
 		n := &notices[i]
 		o := occurrence{n.key(), n.Incident}
-		if first[o] == nil {
-			first[o] = n
-		}
+		first[o] = cmp.Or(first[o], n)
 		if n.State == over {
 			lastEnd[o] = i
 		}

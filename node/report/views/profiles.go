@@ -174,8 +174,7 @@ func (l liveView) whyEndpoint(e *api.Endpoint, id routing.EndpointID, plan *rout
 func (l liveView) monitorOf(id routing.ProfileID) *api.MonitorConfig {
 	for i := range l.Snapshot.Plan().Profiles[id].Endpoints {
 		if targets := l.TargetsOf(id, i); len(targets) > 0 {
-			m := monitorConfig(&l.Index.Monitor[targets[0]].Target)
-			return &m
+			return new(monitorConfig(&l.Index.Monitor[targets[0]].Target))
 		}
 	}
 	return nil

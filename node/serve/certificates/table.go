@@ -1,6 +1,7 @@
 package certificates
 
 import (
+	"cmp"
 	"crypto/tls"
 	"fmt"
 	"strings"
@@ -25,9 +26,7 @@ func newTable(hosts []string, items map[secret.Name]*hostRecord) *table {
 			missing[host] = true
 			continue
 		}
-		if t.first == nil {
-			t.first = it.cert
-		}
+		t.first = cmp.Or(t.first, it.cert)
 		if parent, is := strings.CutPrefix(host, "*."); is {
 			t.wildcard[parent] = it.cert
 		} else {

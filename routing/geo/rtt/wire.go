@@ -1,6 +1,7 @@
 package rtt
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -49,9 +50,7 @@ type decoder struct {
 var errTruncated = errors.New("unexpected end of data")
 
 func (d *decoder) fail(err error) {
-	if d.err == nil {
-		d.err = err
-	}
+	d.err = cmp.Or(d.err, err)
 	d.data = nil
 }
 
