@@ -19,6 +19,7 @@ import (
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
 	"meridian/admin/api"
+	"meridian/internal/await"
 	"meridian/internal/catalogue"
 	"meridian/internal/text/duration"
 	"meridian/internal/text/printable"
@@ -371,9 +372,7 @@ func once[O any](ctx context.Context, r *replays, s spec, in any, key string, do
 	if p.sum != sum {
 		return none, api.Errorf(api.Invalid, "Idempotency-Key %q was already used for a different request", key)
 	}
-	select {
-	case <-p.done:
-	case <-ctx.Done():
+	if await.Done(ctx, p.done) != nil {
 		return none, ctx.Err()
 	}
 	if p.err != nil {

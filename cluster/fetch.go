@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"sync"
 	"time"
+
+	"meridian/internal/await"
 )
 
 // callFetch is the RPC method behind Cluster.Fetch.
@@ -175,7 +177,7 @@ func (q *fetchQueue) put(k Kind, from NodeID) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.from[k] = from
-	nudge(q.wake)
+	await.Signal(q.wake)
 }
 
 func (q *fetchQueue) take() map[Kind]NodeID {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"meridian/internal/await"
 	"meridian/internal/loglimit"
 	"meridian/internal/panics"
 	"meridian/internal/random"
@@ -286,7 +287,7 @@ func (g *gossip) notify(k Kind) {
 	g.changedLock.Lock()
 	g.changed[k] = true
 	g.changedLock.Unlock()
-	nudge(g.changedWake)
+	await.Signal(g.changedWake)
 }
 
 // runChanged delivers change notifications to Options.Changed until stop is closed.

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"meridian/internal/await"
 )
 
 // Limits of the streams to one node.
@@ -220,14 +222,7 @@ func (c *callConn) expect(waiting chan callResponse) {
 }
 
 // alive reports whether a request may be sent.
-func (c *callConn) alive() bool {
-	select {
-	case <-c.broken:
-		return false
-	default:
-		return true
-	}
-}
+func (c *callConn) alive() bool { return !await.Closed(c.broken) }
 
 // roundTrip sends a request and waits for its response. After an error the stream
 // is closed; sent reports whether any part of the request was sent.

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"meridian/internal/await"
 )
 
 // Limits of send queues.
@@ -237,7 +239,7 @@ func (o *broadcastQueue) put(p *broadcast, fresh bool) (queued bool) {
 	}
 	o.mu.Unlock()
 	if fresh {
-		nudge(o.wake)
+		await.Signal(o.wake)
 	}
 	return true
 }
@@ -308,7 +310,7 @@ func (i *receiveQueue) put(envelope []byte) {
 		i.dropped++
 	}
 	i.mu.Unlock()
-	nudge(i.wake)
+	await.Signal(i.wake)
 }
 
 // take returns all envelopes.
@@ -324,13 +326,4 @@ func (i *receiveQueue) depth() (envelopes, dropped int) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	return len(i.envelopes), i.dropped
-}
-
-// nudge sends a wake-up signal on c without blocking. c must have capacity 1, so that one signal
-// can remain pending.
-func nudge(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
 }

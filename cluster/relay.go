@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"meridian/internal/await"
 )
 
 // Limits of open relay connections from other nodes.
@@ -85,14 +87,7 @@ func (r *relays) offer(accepting context.Context, conn net.Conn, from NodeID) (g
 }
 
 // serves reports whether the listener is open and Accept has been called.
-func (r *relays) serves() bool {
-	select {
-	case <-r.closed:
-		return false
-	default:
-		return r.wanted.Load()
-	}
-}
+func (r *relays) serves() bool { return !await.Closed(r.closed) && r.wanted.Load() }
 
 func (r *relays) deliver(accepting context.Context, c *relayConn) bool {
 	select {

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"meridian/internal/await"
 )
 
 // A renewal is a short message that confirms that a record is still current. It saves the author
@@ -91,7 +93,7 @@ func (l *Ledger) MergeRenewals(from NodeID, encoded []byte) {
 
 // Heartbeat should be called every second, when this node renews its records. The cluster sends its
 // heartbeat messages shortly afterwards, so that they carry the newest renewals.
-func (c *Cluster) Heartbeat() { nudge(c.gossip.heartbeat) }
+func (c *Cluster) Heartbeat() { await.Signal(c.gossip.heartbeat) }
 
 // renewals returns the recent renewals for records of kind k, in batches that fit in a packet.
 // Renewals older than limit are left out.

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"meridian/internal/await"
 	"meridian/internal/backoff"
 	"meridian/internal/loglimit"
 )
@@ -96,11 +97,8 @@ func (s *streams) shutdown(ctx context.Context) error {
 	}
 	_ = s.relay.Close() // never fails
 	s.pool.close()
-	done := make(chan struct{})
-	go func() { s.running.Wait(); close(done) }()
-	select {
-	case <-done:
-	case <-ctx.Done():
+	done := await.Idle(&s.running)
+	if await.Done(ctx, done) != nil {
 		err = errors.Join(err, fmt.Errorf("waiting for calls from other nodes to finish: %w", ctx.Err()))
 	}
 	s.stopWork()

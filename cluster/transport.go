@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"meridian/internal/await"
 	"meridian/internal/backoff"
 )
 
@@ -160,14 +161,7 @@ func (t *transport) readPackets() {
 // pause waits after an error, so that a persistent error does not cause a busy loop.
 func (t *transport) pause() { backoff.Sleep(t.done, acceptPause) }
 
-func (t *transport) closed() bool {
-	select {
-	case <-t.done:
-		return true
-	default:
-		return false
-	}
-}
+func (t *transport) closed() bool { return await.Closed(t.done) }
 
 func (t *transport) accept() {
 	for {

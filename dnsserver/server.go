@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"time"
 
+	"meridian/internal/await"
 	"meridian/internal/loglimit"
 	"meridian/internal/network/arrivals"
 	"meridian/internal/network/fdlimit"
@@ -151,14 +152,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 }
 
 // stopping reports whether Shutdown has begun.
-func (s *Server) stopping() bool {
-	select {
-	case <-s.stop:
-		return true
-	default:
-		return false
-	}
-}
+func (s *Server) stopping() bool { return await.Closed(s.stop) }
 
 // listener is an address with its sockets.
 type listener struct {

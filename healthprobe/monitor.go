@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"meridian/internal/await"
 	"meridian/internal/backoff"
 	"meridian/routing"
 )
@@ -109,17 +110,10 @@ func (m *Monitor) Shutdown(ctx context.Context) error {
 		w.cancel()
 	}
 	m.mu.Unlock()
-	done := make(chan struct{})
-	go func() {
-		m.workers.wg.Wait()
-		close(done)
-	}()
-	select {
-	case <-done:
-		return nil
-	case <-ctx.Done():
-		return fmt.Errorf("waiting for the last probes: %w", ctx.Err())
+	if err := await.Done(ctx, await.Idle(&m.workers.wg)); err != nil {
+		return fmt.Errorf("waiting for the last probes: %w", err)
 	}
+	return nil
 }
 
 // Release lets a target that is down come back (Tracker.Release). Releasing a gateway also

@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"time"
 
+	"meridian/internal/await"
 	"meridian/internal/backoff"
 	"meridian/routing"
 )
@@ -26,10 +27,7 @@ func (n *notifier) queueForLog(change Transition) {
 
 // wake requests a report.
 func (n *notifier) wake() {
-	select {
-	case n.changed <- struct{}{}:
-	default:
-	}
+	await.Signal(n.changed)
 }
 
 // reportChanges reports changes, outside the lock, as fast as pace allows.

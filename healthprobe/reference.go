@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"meridian/internal/await"
 	"meridian/routing"
 )
 
@@ -228,9 +229,7 @@ func (w *references) check(ctx context.Context, notBefore time.Time) Anchor {
 	if mine {
 		return w.run(ctx, r)
 	}
-	select {
-	case <-r.done:
-	case <-ctx.Done():
+	if await.Done(ctx, r.done) != nil {
 		return AnchorUnchecked
 	}
 	if r.anchor == AnchorUnchecked {

@@ -7,6 +7,8 @@ import (
 	"maps"
 	"sync"
 	"time"
+
+	"meridian/internal/await"
 )
 
 // Share marks the targets whose probes are identical. A Monitor schedules them together, and
@@ -64,10 +66,8 @@ func (p *SharingProber) Probe(ctx context.Context, t Target) Result {
 		probe.result = p.NetProber.Probe(ctx, plain)
 		return probe.result.forService(t.Service)
 	}
-	select {
-	case <-ctx.Done():
+	if await.Done(ctx, probe.done) != nil {
 		return Result{At: time.Now(), Reason: ReasonCanceled}
-	case <-probe.done:
 	}
 	if probe.result.Reason == ReasonCanceled { // only the target that started it has lost interest
 		return p.Probe(ctx, t)

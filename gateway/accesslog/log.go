@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"meridian/internal/await"
 	"meridian/internal/bufpool"
 )
 
@@ -138,10 +139,7 @@ func (l *Log) Add(at time.Time, failed bool, fill func(*Line)) {
 		l.lines.Put(line)
 	}
 	if factor == 1 || len(l.queue) >= batchLines {
-		select {
-		case l.urgent <- struct{}{}:
-		default:
-		}
+		await.Signal(l.urgent)
 	}
 }
 

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/golang-lru/v2/simplelru"
+
+	"meridian/internal/await"
 )
 
 // Backends owns the state that survives a plan change: circuit breakers, addresses,
@@ -193,11 +195,7 @@ func (b *Backends) origins() []*origin {
 // may continue, and their connections are closed when they finish.
 func (b *Backends) Shutdown(ctx context.Context) error {
 	b.cancel()
-	done := make(chan struct{})
-	go func() {
-		b.running.Wait()
-		close(done)
-	}()
+	done := await.Idle(&b.running)
 	for _, o := range b.origins() {
 		o.retire()
 	}
@@ -205,10 +203,8 @@ func (b *Backends) Shutdown(ctx context.Context) error {
 	if b.options.Registerer != nil {
 		b.options.Registerer.Unregister(b.metrics)
 	}
-	select {
-	case <-done:
-		return nil
-	case <-ctx.Done():
-		return fmt.Errorf("waiting for backend lookups to finish: %w", ctx.Err())
+	if err := await.Done(ctx, done); err != nil {
+		return fmt.Errorf("waiting for backend lookups to finish: %w", err)
 	}
+	return nil
 }

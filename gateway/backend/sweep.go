@@ -5,6 +5,8 @@ import (
 	"maps"
 	"net/netip"
 	"time"
+
+	"meridian/internal/await"
 )
 
 const sweepInterval = 500 * time.Millisecond
@@ -54,10 +56,7 @@ func (b *Backends) sweepOnce(ctx context.Context) {
 // Renew signals that the addresses of some hosts may have changed. They are reread in
 // the background, so Renew does not block.
 func (b *Backends) Renew() {
-	select {
-	case b.renewSignal <- struct{}{}:
-	default: // a signal is already pending
-	}
+	await.Signal(b.renewSignal)
 }
 
 // renew rereads the addresses of all hosts that have been resolved before, and the pods

@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"time"
+
+	"meridian/internal/await"
 )
 
 const (
@@ -26,14 +28,7 @@ type Ping struct {
 	ok, timedOut bool
 }
 
-func (p *Ping) finished() bool {
-	select {
-	case <-p.done:
-		return true
-	default:
-		return false
-	}
-}
+func (p *Ping) finished() bool { return await.Closed(p.done) }
 
 // Unanswered reports whether the ping has failed or is overdue. It does not wait.
 func (p *Ping) Unanswered() bool {

@@ -39,7 +39,8 @@ func layers() []layer {
 		{path: "internal/loglimit"},
 		{path: "routing/outlier", allow: []string{"internal/success"}},
 		{path: "internal/success", pure: true},
-		{path: "internal/panics"}, // every package that is not pure may import this and the next five
+		{path: "internal/panics"}, // every package that is not pure may import this and the next six
+		{path: "internal/await"},
 		{path: "internal/random"},
 		{path: "internal/redact"},
 		{path: "internal/backoff"},
@@ -209,7 +210,8 @@ func isTestSupport(dir string) bool {
 // mayImport reports whether the package in dir may import the one in target.
 func (l layer) mayImport(dir, target string) bool {
 	if slices.Contains([]string{
-		"internal/panics", "internal/random", "internal/redact", "internal/backoff", "internal/lru", "internal/filewatch",
+		"internal/panics", "internal/await", "internal/random", "internal/redact", "internal/backoff", "internal/lru",
+		"internal/filewatch",
 	}, target) {
 		return !l.pure
 	}

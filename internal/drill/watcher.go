@@ -10,6 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"meridian/internal/await"
 	"meridian/internal/backoff"
 )
 
@@ -95,17 +96,10 @@ func (w *Watcher) Shutdown(ctx context.Context) error {
 	w.mu.Lock()
 	w.closed = true
 	w.mu.Unlock()
-	idle := make(chan struct{})
-	go func() {
-		w.group.Wait()
-		close(idle)
-	}()
-	select {
-	case <-idle:
-		return nil
-	case <-ctx.Done():
-		return fmt.Errorf("waiting for drill signals: %w", ctx.Err())
+	if err := await.Done(ctx, await.Idle(&w.group)); err != nil {
+		return fmt.Errorf("waiting for drill signals: %w", err)
 	}
+	return nil
 }
 
 // watch starts one goroutine for each abort signal. The caller must hold w.mu.

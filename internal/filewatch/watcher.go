@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"meridian/internal/await"
 	"meridian/internal/backoff"
 	"meridian/internal/text/textfile"
 )
@@ -108,10 +109,8 @@ func Digest(names []string) (out [sha256.Size]byte) {
 // because a check may hang on an unreachable network file system.
 func (w *Watcher) Close(ctx context.Context) error {
 	w.stop()
-	select {
-	case <-w.done:
-		return nil
-	case <-ctx.Done():
-		return fmt.Errorf("waiting for the file watcher to stop: %w", ctx.Err())
+	if err := await.Done(ctx, w.done); err != nil {
+		return fmt.Errorf("waiting for the file watcher to stop: %w", err)
 	}
+	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"syscall"
 
+	"meridian/internal/await"
 	"meridian/internal/subprocess"
 )
 
@@ -63,17 +64,7 @@ func (p *process) kill() (bool, error) {
 }
 
 // alive reports whether r is still running.
-func alive(r *subprocess.Process) bool {
-	if r == nil {
-		return false
-	}
-	select {
-	case <-r.Ended():
-		return false
-	default:
-		return true
-	}
-}
+func alive(r *subprocess.Process) bool { return r != nil && !await.Closed(r.Ended()) }
 
 // alive reports whether the program is running.
 func (p *process) alive() bool { return p.pid() != 0 }

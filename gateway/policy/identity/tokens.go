@@ -12,6 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"meridian/internal/await"
 	"meridian/internal/loglimit"
 	"meridian/internal/lru"
 )
@@ -122,10 +123,7 @@ func (t *Tokens) Token(ctx context.Context, clientID, resource string) (string, 
 	}
 	if pending := e.pending; pending != nil {
 		t.mu.Unlock()
-		select {
-		case <-pending:
-		case <-ctx.Done():
-		}
+		_ = await.Done(ctx, pending)
 		t.mu.Lock()
 	}
 	if err := errors.Join(ctx.Err(), e.err); err != nil {

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"meridian/internal/await"
 )
 
 const (
@@ -83,10 +85,7 @@ func (v *Verifier) currentKeys(ctx context.Context, s Sender, url string, now ti
 // newerKeys waits for a fetch if the rate limit allows one, and returns the last keys.
 func (v *Verifier) newerKeys(ctx context.Context, s Sender, url string, old *keySet, now time.Time) *keySet {
 	if done := v.startFetch(s, url, old, now); done != nil {
-		select {
-		case <-done:
-		case <-ctx.Done():
-		}
+		_ = await.Done(ctx, done)
 	}
 	set, _ := v.heldKeys(url)
 	return set

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"sync"
 
+	"meridian/internal/await"
 	"meridian/internal/storage/store"
 )
 
@@ -79,9 +80,7 @@ func (d *processes) Scale(ctx context.Context, req Request) (string, error) {
 			d.change(func() { d.reached = req.To })
 			return status, d.state.Save(unitCountKey, []byte(strconv.Itoa(req.To)))
 		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
+		if await.Done(ctx, changed) != nil {
 			return "", fmt.Errorf("starting units: %w", context.Cause(ctx))
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/miekg/dns"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"meridian/internal/await"
 	"meridian/internal/backoff"
 	"meridian/internal/loglimit"
 	"meridian/internal/lru"
@@ -105,14 +106,10 @@ func (r *Resolver) Shutdown(ctx context.Context) error {
 	r.closed = true
 	r.mu.Unlock()
 	r.cancel()
-	done := make(chan struct{})
-	go func() { r.tasks.Wait(); close(done) }()
-	select {
-	case <-done:
-		return nil
-	case <-ctx.Done():
-		return fmt.Errorf("waiting for lookups to end: %w", ctx.Err())
+	if err := await.Done(ctx, await.Idle(&r.tasks)); err != nil {
+		return fmt.Errorf("waiting for lookups to end: %w", err)
 	}
+	return nil
 }
 
 // Answer is the cached result for a name.
@@ -147,10 +144,7 @@ func (r *Resolver) Lookup(ctx context.Context, name dnswire.Name) (Answer, error
 		return Answer{}, err
 	}
 	if pending != nil {
-		select {
-		case <-pending:
-		case <-ctx.Done():
-		}
+		_ = await.Done(ctx, pending)
 		r.mu.RLock()
 		answer, _ = e.answer(time.Now(), r.rules)
 		r.mu.RUnlock()

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"meridian/internal/await"
 	"meridian/internal/network/dnswire"
 )
 
@@ -125,11 +126,9 @@ func (r *Resolver) unsubscribe(w *Watch, name dnswire.Name) {
 	}
 }
 
+// wake does nothing if a wake-up is already pending, or no refresh loop is running.
 func (e *entry) wake() {
-	select {
-	case e.wakeup <- struct{}{}:
-	default: // a wake-up is already pending, or no refresh loop is running
-	}
+	await.Signal(e.wakeup)
 }
 
 // Refresh looks up a watched name early, for example when none of its addresses is reachable. It

@@ -12,6 +12,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"meridian/internal/await"
 	"meridian/internal/panics"
 	"meridian/internal/random"
 	"meridian/internal/storage/segmentlog"
@@ -192,10 +193,7 @@ func (s *Store) Flush(ctx context.Context) {
 	drained := s.drained
 	s.mu.Unlock()
 	if drained != nil {
-		select {
-		case <-drained:
-		case <-ctx.Done():
-		}
+		_ = await.Done(ctx, drained)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"meridian/internal/await"
 	"meridian/internal/backoff"
 )
 
@@ -83,17 +84,7 @@ func (g *Group) Go(task func()) { g.tasks.Go(task) }
 
 // waitForTasks is the last hook to run, so no component can still start a task.
 func (g *Group) waitForTasks(ctx context.Context) error {
-	idle := make(chan struct{})
-	go func() {
-		g.tasks.Wait()
-		close(idle)
-	}()
-	select {
-	case <-idle:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return await.Done(ctx, await.Idle(&g.tasks))
 }
 
 // Every runs task periodically until the node stops.
@@ -106,12 +97,7 @@ func (g *Group) Every(name string, period time.Duration, task func()) {
 }
 
 // Signal wakes the receiver of ch without blocking. It does nothing if a signal is already pending.
-func Signal(ch chan<- struct{}) {
-	select {
-	case ch <- struct{}{}:
-	default:
-	}
-}
+func Signal(ch chan<- struct{}) { await.Signal(ch) }
 
 // OnSignal runs task after each receive from signal until the node stops. It
 // pauses for minInterval between two runs.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/internal/await"
 	"meridian/internal/drill"
 	"meridian/node/base/members"
 )
@@ -159,9 +160,7 @@ func (d *Runner) beginRefresh(ctx context.Context, r *drillRun) bool {
 		if other == nil {
 			return true
 		}
-		select {
-		case <-other:
-		case <-ctx.Done():
+		if await.Done(ctx, other) != nil {
 			return false
 		}
 	}

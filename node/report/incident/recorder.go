@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"meridian/internal/await"
 	"meridian/node/base/history"
 	"meridian/node/state/snapshot"
 	"meridian/routing"
@@ -84,10 +85,7 @@ func (r *Recorder) Start() {
 	r.cancel = cancel
 	r.running.Go(func() {
 		for ticks := time.Tick(sampleInterval); ctx.Err() == nil; {
-			select {
-			case <-ticks:
-			case <-ctx.Done():
-			}
+			_ = await.Done(ctx, ticks)
 			if r.sample(time.Now()) && ctx.Err() == nil {
 				r.opts.Send(ctx)
 			}

@@ -17,6 +17,7 @@ import (
 	"meridian/gateway/policy"
 	"meridian/gateway/policy/eventlog"
 	"meridian/gateway/policy/identity"
+	"meridian/internal/await"
 	"meridian/internal/catalogue"
 	"meridian/internal/network/outgoing"
 	"meridian/node/base/logfile"
@@ -83,10 +84,7 @@ func webhookSink(l nodefile.Logger) eventlog.Sink {
 			return err
 		}, nil)
 		if len(m.Body) < smallBatch {
-			select {
-			case <-next:
-			case <-ctx.Done():
-			}
+			_ = await.Done(ctx, next)
 		}
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"meridian/gateway/backend"
+	"meridian/internal/await"
 	"meridian/internal/kube"
 )
 
@@ -197,10 +198,7 @@ func (s *Services) Wait(ctx context.Context, want backend.Service) {
 	w := s.watches[keyOf(want)]
 	s.mu.Unlock()
 	if w != nil && !want.Remote {
-		select {
-		case <-w.attempted:
-		case <-ctx.Done():
-		}
+		_ = await.Done(ctx, w.attempted)
 	}
 }
 

@@ -1,0 +1,2 @@
+// Package await waits for channels and goroutines, and wakes goroutines that are waiting.
+package await
