@@ -61,7 +61,9 @@ func rankObservers(rows []received, key string) []*received {
 	for i := range rows {
 		out[i] = &rows[i]
 	}
-	score := func(h *received) uint64 { return mix(TargetHash(TargetID(key)) ^ TargetHash(TargetID(h.row.node()))) }
+	score := func(h *received) uint64 {
+		return routing.Mix(TargetHash(TargetID(key)) ^ TargetHash(TargetID(h.row.node())))
+	}
 	slices.SortFunc(out, func(a, b *received) int { return cmp.Compare(score(a), score(b)) })
 	return out
 }

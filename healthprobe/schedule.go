@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"hash/fnv"
 	"time"
+
+	"meridian/routing"
 )
 
 // firstSpread is the period over which the first probes are spread after startup. It is
@@ -57,10 +59,10 @@ type schedule struct {
 func newSchedule(node string, id TargetID, interval time.Duration, batched bool, now time.Time) schedule {
 	h := fnv.New64a()
 	h.Write([]byte(node))
-	offset := time.Duration(mix(h.Sum64()) % uint64(time.Second))
+	offset := time.Duration(routing.Mix(h.Sum64()) % uint64(time.Second))
 	h.Write([]byte{0})
 	h.Write([]byte(id))
-	sum := mix(h.Sum64())
+	sum := routing.Mix(h.Sum64())
 	phase := time.Duration(sum % uint64(interval))
 	grid := slotGrid
 	if batched {
@@ -70,19 +72,9 @@ func newSchedule(node string, id TargetID, interval time.Duration, batched bool,
 	past := time.Duration(now.UnixNano()) % interval
 	s := schedule{interval: interval, slot: now.Add((phase - past + interval) % interval)}
 	if spread := min(interval, firstSpread); s.slot.Sub(now) > spread {
-		s.early = now.Add(time.Duration(mix(sum) % uint64(spread)))
+		s.early = now.Add(time.Duration(routing.Mix(sum) % uint64(spread)))
 	}
 	return s
-}
-
-// mix spreads a hash over all its bits (the finalizer of SplitMix64), so that
-// similar names get unrelated phases.
-func mix(x uint64) uint64 {
-	x ^= x >> 30
-	x *= 0xbf58476d1ce4e5b9
-	x ^= x >> 27
-	x *= 0x94d049bb133111eb
-	return x ^ x>>31
 }
 
 // next returns the time of the next probe. A slot that was missed by up to half an

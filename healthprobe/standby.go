@@ -89,6 +89,6 @@ func (m *Monitor) skipsSlot(w *watch) bool {
 	}
 	t := &w.target
 	slots := max(standbySlots, len(m.watches.byID)*int(standbySpacing)/int(t.Check.Interval))
-	phase := mix(TargetHash(TargetID(m.opt.Node) + cmp.Or(t.Shared, t.ID)))
+	phase := routing.Mix(TargetHash(TargetID(m.opt.Node) + cmp.Or(t.Shared, t.ID)))
 	return (phase+w.skipped)%uint64(slots) != 0
 }

@@ -190,7 +190,7 @@ func TestMultiValue(t *testing.T) {
 	snap, seen := b.publish(), map[string]int{}
 	for i := range uint64(1000) {
 		var d Decision
-		snap.Decide(&Query{Profile: 0, Draw: mix(i + 1), Client: client(t, "de", 0)}, &d)
+		snap.Decide(&Query{Profile: 0, Draw: Mix(i + 1), Client: client(t, "de", 0)}, &d)
 		set := snap.Set(d.Set)
 		if len(set.IPv4) != 2 || len(set.IPv6) != 0 || d.Scope != 0 {
 			t.Fatalf("maxReturn: got %v, scope %d; want the default 2 addresses and scope 0", set, d.Scope)

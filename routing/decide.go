@@ -244,7 +244,7 @@ func (p *lookupTable) randomWindow(seed uint64, k *queryKey) option {
 	if len(p.windows.ids[f]) == 0 {
 		return off()
 	}
-	i := reduceRange(mix(k.draw^seed^saltRing), len(p.windows.ids[f]))
+	i := reduceRange(Mix(k.draw^seed^saltRing), len(p.windows.ids[f]))
 	return option{Choice(p.windows.ids[f][i]), p.windows.reason[f]}
 }
 

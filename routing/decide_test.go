@@ -141,7 +141,7 @@ func TestDecideBySubnet(t *testing.T) {
 			var first, d Decision
 			snap.Decide(&Query{Profile: ProfileID(id), Client: c}, &first)
 			for draw := range uint64(50) {
-				if snap.Decide(&Query{Profile: ProfileID(id), Client: c, Draw: mix(draw + 1)}, &d); d != first {
+				if snap.Decide(&Query{Profile: ProfileID(id), Client: c, Draw: Mix(draw + 1)}, &d); d != first {
 					t.Errorf("%s for %v: got %+v with one draw and %+v with another", p.Name, c, first, d)
 				}
 			}
@@ -150,7 +150,7 @@ func TestDecideBySubnet(t *testing.T) {
 	seen := map[SetID]bool{}
 	for draw := range uint64(50) {
 		var d Decision
-		snap.Decide(&Query{Profile: b.profileID("subnet"), Client: Client{netip.MustParseAddr("10.3.0.1"), 0}, Draw: mix(draw + 1)}, &d)
+		snap.Decide(&Query{Profile: b.profileID("subnet"), Client: Client{netip.MustParseAddr("10.3.0.1"), 0}, Draw: Mix(draw + 1)}, &d)
 		seen[d.Set] = true
 		if d.Scope != 0 {
 			t.Errorf("no client subnet: got scope %d, want 0", d.Scope)

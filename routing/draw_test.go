@@ -120,4 +120,4 @@ func TestSpreadIsEven(t *testing.T) {
 	}
 }
 
-func mix32(i uint32) uint32 { return uint32(mix(uint64(i) + 1)) }
+func mix32(i uint32) uint32 { return uint32(Mix(uint64(i) + 1)) }

@@ -33,7 +33,7 @@ func (s *Snapshot) evalGatewaySet(id nodeID, k *queryKey, t *Step) option {
 	if n == 0 {
 		return off()
 	}
-	i := reduceRange(mix(k.draw^s.nodes[id].gatewaySet.seed^saltRing), n)
+	i := reduceRange(Mix(k.draw^s.nodes[id].gatewaySet.seed^saltRing), n)
 	t.note("picked answer %d of %d at random", i+1, n)
 	for _, m := range st.rings.ring[f] {
 		if m.warmup > 0 {

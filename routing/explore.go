@@ -26,7 +26,7 @@ func explorationThreshold(share float64) uint64 {
 // decided once per query, even for nested profiles. It is always false if q.Draw is 0.
 // A nested profile explores only its own endpoints, so clients stay within their residency boundary.
 func (s *Structure) explores(q *Query) bool {
-	return s.exploreThreshold != 0 && !q.NoExploration && mix(q.Draw*saltExplore) > ^s.exploreThreshold
+	return s.exploreThreshold != 0 && !q.NoExploration && Mix(q.Draw*saltExplore) > ^s.exploreThreshold
 }
 
 // applyExploration picks between two routing results. It returns the argument exploring if the

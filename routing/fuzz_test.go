@@ -36,7 +36,7 @@ func (t *fuzzSource) Uint64() uint64 {
 // constant within a scope, and never return a disabled endpoint.
 func FuzzDecide(f *testing.F) {
 	for seed := range uint64(8) {
-		f.Add(binary.BigEndian.AppendUint64([]byte("seed"), mix(seed)))
+		f.Add(binary.BigEndian.AppendUint64([]byte("seed"), Mix(seed)))
 	}
 	f.Add([]byte{})
 	f.Add([]byte(strings.Repeat("\x00", 400)))

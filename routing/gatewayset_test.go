@@ -116,7 +116,7 @@ func TestLocationRing(t *testing.T) {
 		const draws = 20_000
 		for i := range uint64(draws) {
 			var d Decision
-			snap.Decide(&Query{Draw: mix(i * 0x9e3779b97f4a7c15), Client: client(t, "de", 0)}, &d)
+			snap.Decide(&Query{Draw: Mix(i * 0x9e3779b97f4a7c15), Client: client(t, "de", 0)}, &d)
 			set := snap.Set(d.Set)
 			sets[d.Set] = true
 			if len(set.IPv4) != min(n, MaxAnswer) || d.Scope != 0 {

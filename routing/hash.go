@@ -13,9 +13,9 @@ const (
 	blockBits6 = 48
 )
 
-// mix is a bijection that spreads every input bit over the whole word
+// Mix is a bijection that spreads every input bit over the whole word
 // (the finalizer of SplitMix64).
-func mix(x uint64) uint64 {
+func Mix(x uint64) uint64 {
 	x ^= x >> 30
 	x *= 0xbf58476d1ce4e5b9
 	x ^= x >> 27
@@ -23,14 +23,14 @@ func mix(x uint64) uint64 {
 	return x ^ x>>31
 }
 
-// hashString computes FNV-1a and applies mix. It must never change, because all name servers have
+// hashString computes FNV-1a and applies Mix. It must never change, because all name servers have
 // to distribute clients in the same way.
 func hashString(s string) uint64 {
 	h := uint64(0xcbf29ce484222325)
 	for i := range len(s) {
 		h = (h ^ uint64(s[i])) * 0x100000001b3
 	}
-	return mix(h)
+	return Mix(h)
 }
 
 // blockOf returns a number that identifies the /24 or /48 containing a.
@@ -110,9 +110,9 @@ func (k *queryKey) set(q *Query) {
 // whole /24 or /48. Otherwise it differs for each query.
 func (k *queryKey) hash(seed, salt uint64) uint64 {
 	if k.hasSubnet {
-		return mix(k.block ^ seed ^ salt<<20)
+		return Mix(k.block ^ seed ^ salt<<20)
 	}
-	return mix(k.draw ^ seed ^ salt<<20)
+	return Mix(k.draw ^ seed ^ salt<<20)
 }
 
 // slot hashes the query into one of the Slots buckets that are used to divide traffic.

@@ -11,7 +11,7 @@ func (c *chooser) multiValue(k *queryKey, t *Step) option {
 	r, tiers := c.rings()
 	f := r.family(k.family)
 	n := r.ring[f].answers(r.size)
-	start := reduceRange(mix(k.draw^c.n.seed^saltRing), n)
+	start := reduceRange(Mix(k.draw^c.n.seed^saltRing), n)
 	set := r.set(f, start)
 	for _, e := range set.Endpoints {
 		t.choose(uint8(e-c.n.first), "among the endpoints returned in rotation, starting at position %d", start+1)
@@ -37,7 +37,7 @@ func (c *chooser) rings() (r rings, tiers [2]Tier) {
 		}
 		var ms []member
 		for _, e := range c.inTier(tiers[f], members[f]) {
-			ms = append(ms, member{addr: c.n.Endpoints[e].Target.Addr, endpoint: c.n.first + EndpointID(e), hash: mix(c.n.hashes[e] ^ c.n.seed)})
+			ms = append(ms, member{addr: c.n.Endpoints[e].Target.Addr, endpoint: c.n.first + EndpointID(e), hash: Mix(c.n.hashes[e] ^ c.n.seed)})
 		}
 		r.ring[f] = newRing(ms)
 	}

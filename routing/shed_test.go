@@ -79,7 +79,7 @@ func TestShedWithoutSubnet(t *testing.T) {
 	snap, left := b.publish(), 0
 	const draws = 40_000
 	for i := range uint64(draws) {
-		if b.query(snap, Query{Client: Client{Addr: netip.AddrFrom4([4]byte{10, 1, 2, 3})}, Draw: mix(i + 1)}) == "b available" {
+		if b.query(snap, Query{Client: Client{Addr: netip.AddrFrom4([4]byte{10, 1, 2, 3})}, Draw: Mix(i + 1)}) == "b available" {
 			left++
 		}
 	}

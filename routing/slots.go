@@ -113,7 +113,7 @@ func (t *slotTable) fillFirst() {
 			}
 			credit[e] -= heaviest
 			for t.prefer[at[e]%Slots][0] != noOrdinal {
-				at[e] += mix(t.names[e]) | 1
+				at[e] += Mix(t.names[e]) | 1
 			}
 			t.prefer[at[e]%Slots][0] = uint8(e)
 			quota[e]--
@@ -134,7 +134,7 @@ func (t *slotTable) fillNext(group []uint16, k int) {
 	total, seed := t.total, uint64(k)
 	for _, e := range before {
 		total -= t.weight[e]
-		seed = mix(seed ^ t.names[e])
+		seed = Mix(seed ^ t.names[e])
 	}
 	start := reduceRange(seed, total)
 	from, e, upTo := 0, -1, 0
@@ -168,9 +168,9 @@ func (t *slotTable) pick(slot uint16, candidates *ordinalSet) uint8 {
 // on the slot, so a failure still moves only the failed endpoint's clients. After 64 attempts, it
 // falls back to unweighted rendezvous hashing.
 func (t *slotTable) search(slot uint16, candidates *ordinalSet) uint8 {
-	word := mix(uint64(slot) + 1)
+	word := Mix(uint64(slot) + 1)
 	for range 64 {
-		word = mix(word + 0x9e3779b97f4a7c15)
+		word = Mix(word + 0x9e3779b97f4a7c15)
 		point := reduceRange(word, t.total)
 		e := 0
 		for ; point >= t.weight[e]; e++ {
@@ -182,7 +182,7 @@ func (t *slotTable) search(slot uint16, candidates *ordinalSet) uint8 {
 	}
 	best, bestWord := uint8(noOrdinal), uint64(0)
 	for e, name := range t.names {
-		if w := mix(name ^ uint64(slot)); candidates.has(uint8(e)) && (best == noOrdinal || w > bestWord) {
+		if w := Mix(name ^ uint64(slot)); candidates.has(uint8(e)) && (best == noOrdinal || w > bestWord) {
 			best, bestWord = uint8(e), w
 		}
 	}

@@ -32,7 +32,7 @@ func spreadOver(hashes []uint64, k *queryKey, seed uint64) int {
 	}
 	best, at := uint64(0), 0
 	for i, h := range hashes {
-		if w := mix(k.block ^ seed ^ h); w > best {
+		if w := Mix(k.block ^ seed ^ h); w > best {
 			best, at = w, i
 		}
 	}

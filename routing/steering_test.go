@@ -66,7 +66,7 @@ func BenchmarkUsualLocation(b *testing.B) {
 func TestStickyShareFollowsSlot(t *testing.T) {
 	s := newFixture(t, "profile p Performance\n a @eu\n b @us").set("p/a=steered:2048").publish()
 	for i := range 2000 {
-		q := Query{Client: Client{Addr: client(t, "de", i%200).Addr}, Draw: mix(uint64(i))}
+		q := Query{Client: Client{Addr: client(t, "de", i%200).Addr}, Draw: Mix(uint64(i))}
 		_, slot := s.SteeringChoices(&q, NoLocation)
 		if got := outcomeOf(s, &q).Endpoints[0]; (got == "EU") != (slot >= 2048) {
 			t.Fatalf("resolver %v in slot %d got %s", q.Client.Addr, slot, got)

@@ -72,18 +72,11 @@ func (r *sampleRecord) add(v sampleValue) {
 	slot := uint64(r.count)
 	r.count++
 	if slot >= windowSize {
-		slot = mixBits(uint64(r.prefix)+mixBits(slot)) % uint64(r.count)
+		slot = routing.Mix(uint64(r.prefix)+routing.Mix(slot)) % uint64(r.count)
 	}
 	if slot < windowSize {
 		r.values[slot] = v
 	}
-}
-
-// mixBits is the output function of SplitMix64.
-func mixBits(x uint64) uint64 {
-	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
-	x = (x ^ x>>27) * 0x94d049bb133111eb
-	return x ^ x>>31
 }
 
 // resolverUse says that a client network uses a resolver.
