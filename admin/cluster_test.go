@@ -118,7 +118,7 @@ func (c *fakeCluster) Plan(context.Context) (api.PlanState, error) {
 	}, nil
 }
 
-func (c *fakeCluster) CheckPlan(_ context.Context, b api.Bundle) (api.PlanCheck, error) {
+func (c *fakeCluster) CheckPlan(_ context.Context, b api.Bundle, _ api.ChangeOptions) (api.PlanCheck, error) {
 	return api.PlanCheck{OK: true, Version: new(version()), Problems: []api.PlanProblem{{File: b.Name, Line: 1, Message: "unused", Warning: true}}, Answers: &api.AnswerChanges{Groups: len(b.Document)}}, nil
 }
 
@@ -144,6 +144,14 @@ func (c *fakeCluster) RollbackPlan(ctx context.Context, to string, t api.ChangeO
 	return c.take(ctx, t, "rollback %s", to)
 }
 
+func (c *fakeCluster) UndoChange(ctx context.Context, id string, t api.ChangeOptions) (api.Change, error) {
+	return c.take(ctx, t, "undo %s", id)
+}
+
+func (c *fakeCluster) CompareDocument(_ context.Context, b api.Bundle, _ api.ChangeOptions) (api.DocumentDiff, error) {
+	return api.DocumentDiff{Version: version(), Pulled: b, Drift: []api.ObjectDiff{{Object: "backend/b", Action: "added"}}}, nil
+}
+
 func (c *fakeCluster) PlanDocument(_ context.Context, v string) (api.Bundle, error) {
 	if v != "" && v != "42" {
 		return api.Bundle{}, api.Errorf(api.NotFound, "plan %q: there is 42", v)
@@ -151,7 +159,7 @@ func (c *fakeCluster) PlanDocument(_ context.Context, v string) (api.Bundle, err
 	return api.Bundle{Version: new(version()), Document: "{}", Files: []api.File{{Path: "policies/a.xml", SHA256: "ff", Data: []byte("<a/>")}}}, nil
 }
 
-func (c *fakeCluster) PlanHistory(context.Context, int) ([]api.PlanEntry, error) {
+func (c *fakeCluster) PlanHistory(context.Context, int, []string) ([]api.PlanEntry, error) {
 	return []api.PlanEntry{{Version: version(), At: at("2026-01-02T03:04:05Z"), Serving: true, Bytes: 7}}, nil
 }
 

@@ -101,6 +101,7 @@ func orderRequests() []orderRequest {
 		{"POST", "/v1/plan/check", `{"document":"name: x","name":"s.yaml","files":[{"path":"a.xml","data":"PGEvPg=="}]}`, 200, false, ""},
 		{"PUT", "/v1/plan", `{"plan":{"document":"name: x","files":[{"path":"a.xml","data":"PGEvPg=="}]}}`, 200, false, `put 7 bytes and 1 files if ""`},
 		{"PUT", "/v1/plan", `{"plan":{"document":""}}`, 422, true, ""},
+		{"POST", "/v1/plan/undo", `{"change":"plan-41","reason":"worse"}`, 200, false, "undo plan-41"},
 		{"POST", "/v1/plan/rollback", `{"to":"41","reason":"worse"}`, 200, false, "rollback 41"},
 		{"POST", "/v1/plan/dismiss", `{"version":"41"}`, 200, false, "dismiss 41"},
 		{"POST", "/v1/locations", `{"name":"Brazil South","capacity":2}`, 200, false, "add Brazil South capacity 2 disabled true"},

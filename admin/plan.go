@@ -53,8 +53,9 @@ func (r *routes) addPlan() {
 	})
 	add(r, spec{
 		method: http.MethodGet, path: "/v1/plan/history", id: "listPlans", summary: "List all plan versions, newest first",
+		limited: filtered,
 	}, func(ctx context.Context, in *limitInput) (api.PlanHistory, error) {
-		all, err := past.PlanHistory(ctx, in.Limit)
+		all, err := past.PlanHistory(ctx, in.Limit, PrincipalOf(ctx).profiles())
 		return api.PlanHistory{Plans: all}, err
 	})
 	add(r, spec{
@@ -64,9 +65,17 @@ func (r *routes) addPlan() {
 	})
 	add(r, spec{
 		method: http.MethodPost, path: "/v1/plan/check", id: "checkPlan", summary: "Validate a plan on all reachable nodes", role: api.Operator, large: true,
+		oftenSmall: true, limited: checked,
 		detail: "Returns the plan's errors, the safety checks that would hold it, the overrides that would take precedence over its settings, and the changes to DNS answers. Nothing is applied.",
 	}, func(ctx context.Context, in *struct{ Body api.Bundle }) (api.PlanCheck, error) {
-		return plan.CheckPlan(ctx, in.Body)
+		return plan.CheckPlan(ctx, in.Body, limitsOf(ctx))
+	})
+	add(r, spec{
+		method: http.MethodPost, path: "/v1/plan/compare", id: "compareDocument", summary: "Compare a document with the active plan",
+		role: api.Operator, large: true, oftenSmall: true, limited: checked,
+		detail: "Returns what applying the document would change, and who has changed what outside it. Nothing is applied.",
+	}, func(ctx context.Context, in *struct{ Body api.Bundle }) (api.DocumentDiff, error) {
+		return plan.CompareDocument(ctx, in.Body, limitsOf(ctx))
 	})
 	r.addPlanWrites()
 }
@@ -74,8 +83,9 @@ func (r *routes) addPlan() {
 func (r *routes) addPlanWrites() {
 	writer := r.sources.PlanEdit
 	order(r, spec{
-		method: http.MethodPut, path: "/v1/plan", id: "putPlan", summary: "Replace the plan", role: api.Admin, dryRunRole: api.Operator, large: true,
-		detail: "Any node accepts the request and forwards it to the primary. Every reachable node compiles the plan first, and the plan is held if one of them rejects it. Overrides are not affected. A dry run requires only the operator role.",
+		method: http.MethodPut, path: "/v1/plan", id: "putPlan", summary: "Apply a service document or the file of a team",
+		role: api.Admin, dryRunRole: api.Operator, large: true, oftenSmall: true, limited: checkedOnPrimary,
+		detail: "Applies what has changed in the document since its source last sent one, and fails with 409 if others have changed the same object. Any node accepts the request and forwards it to the primary. Every reachable node compiles the plan first, and the plan is held if one of them rejects it. Overrides are not affected. A dry run requires only the operator role.",
 	}, func(in *putPlanInput) ordered[api.Change] {
 		return ordered[api.Change]{"plan", in.Body.Reason, in.Body.Bypass, func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
 			version, err := parseIfMatch(in.IfMatch)
@@ -87,9 +97,17 @@ func (r *routes) addPlanWrites() {
 	})
 	order(r, spec{
 		method: http.MethodPost, path: "/v1/plan/rollback", id: "rollBackPlan", summary: "Roll back to an earlier plan", role: api.Admin,
+		limited: checkedOnPrimary,
 	}, func(in *orderOf[api.RollbackOrder]) ordered[api.Change] {
 		b := in.Body
 		return ordered[api.Change]{"plan", b.Reason, b.Bypass, withArg(writer.RollbackPlan, b.To)}
+	})
+	order(r, spec{
+		method: http.MethodPost, path: "/v1/plan/undo", id: "undoChange", summary: "Revert one change of the plan", role: api.Admin,
+		limited: checkedOnPrimary, detail: "Keeps later changes, and fails with 409 if they depend on this one.",
+	}, func(in *orderOf[api.UndoRequest]) ordered[api.Change] {
+		b := in.Body
+		return ordered[api.Change]{"plan", b.Reason, b.Bypass, withArg(writer.UndoChange, b.Change)}
 	})
 	order(r, spec{
 		method: http.MethodPost, path: "/v1/plan/dismiss", id: "dismissPlan", summary: "Stop reporting a superseded plan", role: api.Admin,
@@ -98,6 +116,12 @@ func (r *routes) addPlanWrites() {
 		b := in.Body
 		return ordered[api.Change]{"plan", b.Reason, nil, withArg(writer.DismissPlan, b.Version)}
 	})
+}
+
+// limitsOf returns the caller and the limits of its token, for a request that changes nothing.
+func limitsOf(ctx context.Context) api.ChangeOptions {
+	p := PrincipalOf(ctx)
+	return api.ChangeOptions{By: p.Name, Profiles: p.profiles(), AllowedAddresses: splitList(p.AllowedAddresses)}
 }
 
 func etag(v *api.PlanVersion) string {

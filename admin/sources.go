@@ -263,10 +263,11 @@ type ChangeSource interface {
 // result, not an error.
 type PlanSource interface {
 	Plan(ctx context.Context) (api.PlanState, error)
-	CheckPlan(ctx context.Context, b api.Bundle) (api.PlanCheck, error)
+	CheckPlan(ctx context.Context, b api.Bundle, t api.ChangeOptions) (api.PlanCheck, error)
+	CompareDocument(ctx context.Context, b api.Bundle, t api.ChangeOptions) (api.DocumentDiff, error)
 }
 
-// PlanWriter changes the plan on the primary. Put replaces the plan; ifMatch is the
+// PlanWriter changes the plan on the primary. Put applies a document; ifMatch is the
 // version that the new plan is based on, formatted as PlanVersion.Text, or "" to match
 // any version. Edit makes a single change to the plan. Rollback restores an earlier
 // plan as a new version.
@@ -274,16 +275,17 @@ type PlanWriter interface {
 	PutPlan(ctx context.Context, b api.Bundle, ifMatch string, t api.ChangeOptions) (api.Change, error)
 	EditPlan(ctx context.Context, e api.PlanEdit, ifMatch string, t api.ChangeOptions) (api.Change, error)
 	RollbackPlan(ctx context.Context, to string, t api.ChangeOptions) (api.Change, error)
+	UndoChange(ctx context.Context, id string, t api.ChangeOptions) (api.Change, error)
 	// DismissPlan stops nodes from reporting a superseded plan.
 	DismissPlan(ctx context.Context, version string, t api.ChangeOptions) (api.Change, error)
 }
 
 // PlanArchive provides all stored plans. A version is given as PlanVersion.Text or as a
 // sequence number, and "" means the active plan. An unknown version is api.NotFound.
-// PlanHistory lists up to limit plans, newest first.
+// PlanHistory lists up to limit plans, newest first, or only those that changed some profiles.
 type PlanArchive interface {
 	PlanDocument(ctx context.Context, version string) (api.Bundle, error)
-	PlanHistory(ctx context.Context, limit int) ([]api.PlanEntry, error)
+	PlanHistory(ctx context.Context, limit int, profiles []string) ([]api.PlanEntry, error)
 	PlanDiff(ctx context.Context, from, to string) (api.PlanDiff, error)
 }
 

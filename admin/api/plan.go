@@ -13,7 +13,7 @@ type PlanVersion struct {
 // PlanState is the plan of the cluster.
 type PlanState struct {
 	Version     PlanVersion         `json:"version" doc:"Version that is active on this node"`
-	Source      string              `json:"planSource" enum:"file,api" doc:"Source of plans: a file on the primary, or this API"`
+	Source      string              `json:"planSource" enum:"file,api" doc:"With file, the primary applies the edits of its service document. This API can change the plan in both cases"`
 	File        string              `json:"file,omitempty" doc:"Path of the service document on the primary, if planSource is file"`
 	Writer      PlanWriter          `json:"writer"`
 	At          *time.Time          `json:"committedAt,omitempty"`
@@ -111,6 +111,7 @@ type PlanCheck struct {
 	Rules    List[string]        `json:"rules" nullable:"false" doc:"Safety checks that would hold the plan"`
 	Hidden   List[HiddenSetting] `json:"hidden" nullable:"false" doc:"Overrides that would take precedence over settings in the plan"`
 	Answers  *AnswerChanges      `json:"answers,omitempty"`
+	Notes    []string            `json:"notes,omitempty" doc:"Changes made outside the document that would be kept"`
 }
 
 // HiddenSetting is a plan setting that an operator has overridden.

@@ -68,11 +68,11 @@ export const resetBreaker = (name) => actionButton("Reset breaker", {
   text: "The circuit breaker will be closed on every gateway, and its failure count will start from zero.",
 });
 
-// rollBackPlan confirms the safety check protection if opened says which clients the rollback lets in.
-export const rollBackPlan = (to, opened) => actionButton("Undo change", {
-  title: to ? `Undo change and return to plan ${to}` : "Undo change to the plan", submitLabel: "Undo", danger: true,
-  method: "POST", path: path("plan", "rollback"), body: { to: to ?? "previous", ...(opened && { bypass: ["protection"] }) },
-  text: `The plan from before the change will be applied as a new version. Overrides stay in effect.${opened ? ` This lets more clients in: ${opened}.` : ""}`,
+// undoChange confirms the safety check protection if opened says which clients the undo lets in.
+export const undoChange = (change, opened) => actionButton("Undo change", {
+  title: `Undo change ${change}`, submitLabel: "Undo", danger: true,
+  method: "POST", path: path("plan", "undo"), body: { change, ...(opened && { bypass: ["protection"] }) },
+  text: `Only this change will be reverted. Later changes and overrides stay in effect.${opened ? ` This lets more clients in: ${opened}.` : ""}`,
 });
 
 const clearForcedStatus = (target) => actionButton("Clear override", {
@@ -118,8 +118,8 @@ export function problemAction(problem, page) {
     const location = { id: locationID, name: locationID, ...locations.find((l) => l.id === locationID), disableGateway };
     return !limited && toggleLocation(location, page, ` ${location.name}`);
   };
-  const undo = problem.change && problem.text.match(/meridian plan rollback (\S+) --reason WHY(?: --bypass protection\.[^:]*: (.*))?/);
-  if (undo && !limited) return rollBackPlan(undo[1], undo[2]);
+  const undo = problem.change && problem.text.match(/meridian plan undo (\S+) --reason WHY(?: --bypass protection\.[^:]*: (.*))?/);
+  if (undo) return undoChange(undo[1], undo[2]);
   switch (problem.code) {
     case "location_avoided":
     case "location_returning":

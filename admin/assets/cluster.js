@@ -1,6 +1,6 @@
 // Cluster: nodes, the active plan, and recent changes and events.
 
-import { rollBackPlan } from "./actions.js";
+import { undoChange } from "./actions.js";
 import { read } from "./cache.js";
 import { badge, collapsed, definition, note, section, table, truncated, whenLoaded } from "./components.js";
 import { h } from "./dom.js";
@@ -15,11 +15,17 @@ export function render({ status, canChangeAll }) {
   return [
     section("Nodes", whenLoaded(read("/v1/nodes"), nodeTable),
       status.data && note(`This node serves ${hostname(status.data.zone)} and started at ${timestamp(status.data.started)}.`)),
-    section("Active plan", whenLoaded(read("/v1/plan"), planDetails), canChangeAll && rollBackPlan()),
+    section("Active plan", whenLoaded(read("/v1/plan"), planDetails), canChangeAll && undoLatestChange()),
     section("Recent changes", whenLoaded(read("/v1/changes?limit=100"), changeTables)),
     section("Recent events", recentEvents.length === 0 ? h("p", { class: "quiet" }, "None.") : h("ul", { class: "plain events" },
       truncated(recentEvents, 8, (e) => h("li", null, h("time", { datetime: e.at }, timestamp(e.at)), " ", e.text)))),
   ];
+}
+
+function undoLatestChange() {
+  const isByOperator = (p) => p.objects && !p.superseded && !p.reason?.startsWith("ExternalDNS in cluster ");
+  const latest = read("/v1/plan/history?limit=100").data?.plans.find(isByOperator);
+  return latest && undoChange(`plan-${latest.version.text}`);
 }
 
 const memberKinds = { alive: "good", suspect: "warn", dead: "bad", left: "off" };

@@ -66,7 +66,7 @@ func (o *additionFlags) runOnCluster(cmd *cobra.Command, args []string, c *clien
 	}
 	var change api.Change
 	err = x.WithFiles(o.dryRun, func() (err error) {
-		change, err = remoteplan.Edit(cmd.Context(), c, api.ResourceEdit{Changes: x.Changes}, o.terms(o.global))
+		change, err = c.EditResources(cmd.Context(), api.ResourceEdit{Changes: x.Changes}, o.terms(o.global))
 		return err
 	})
 	if err != nil {

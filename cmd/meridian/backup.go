@@ -93,7 +93,7 @@ func writeRestored(w io.Writer, r *api.Restored, c *nodefile.Node) {
 		fmt.Fprintln(w, "Trust is pinned, so add that ID and those of the other new nodes to nodeKeys in the plan.")
 	}
 	if c.Service != "" && c.PlanSource == "file" {
-		fmt.Fprintf(w, "%s is ignored until you edit or apply it after the node has started.\n", c.Service)
+		fmt.Fprintf(w, "Only the edits that you make to %s after the node has started are applied.\n", c.Service)
 	}
 	fmt.Fprintln(w, "If addresses have changed, update nameServers in the plan and the delegation in the parent zone.")
 }

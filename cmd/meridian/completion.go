@@ -65,7 +65,7 @@ func nameSources() map[string]nameSource {
 		"backend": backends, "breaker": backends,
 		"nodes": nodes, "management": nodes,
 		"certificate challenge set": challenges, "certificate challenge delete": challenges,
-		"plan rollback": plans, "plan dismiss": plans, "plan diff": plans,
+		"plan rollback": plans, "plan undo": plans, "plan dismiss": plans, "plan diff": plans,
 		"endpoint":    endpointNames,
 		"health":      namesFrom(targets, "targets[].id"),
 		"change":      namesFrom(withDefaultLimit((*client.Client).Changes), "changes[].id"),

@@ -27,9 +27,8 @@ const (
 nested keys with dots. An empty VALUE removes the key.
 
 ` + deletingHelp
-	deletingHelp = `The edited plan is validated in the same way as by "meridian plan apply". If the
-plan is read from a file (planSource: file), this command changes nothing.
-Instead, it prints the edit that you need to make in that file.`
+	deletingHelp = `The edited plan is validated in the same way as by "meridian plan apply".
+A later edit of a service document keeps this change.`
 )
 
 // helpSections returns the sections of help.txt by command path.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -23,25 +24,13 @@ func newPlan(a *globalFlags) *cobra.Command {
 		newPlanShow(a), newPlanApply(a),
 		newPlanPull(a),
 		listCommand(a, &cobra.Command{Use: "history"}, "plans", (*client.Client).PlanHistory, writePlans),
-		subcommand("diff [FROM [TO]]",
-			runQuery(a, func(ctx context.Context, c *client.Client, args []string) (api.PlanDiff, error) {
-				versions := append(args, "", "")
-				return c.PlanDiff(ctx, versions[0], versions[1])
-			}, writePlanDiff)),
-		subcommand("check FILE",
-			runCheck(a, func(ctx context.Context, c *client.Client, args []string) (api.PlanCheck, error) {
-				b, err := remoteplan.Read(args[0])
-				if err != nil {
-					return api.PlanCheck{}, err
-				}
-				found, err := c.CheckPlan(ctx, b)
-				remoteplan.LocateProblems(args[0], &found)
-				return found, err
-			}, writePlanCheck, func(found *api.PlanCheck) bool { return found.OK })),
+		newPlanDiff(a),
+		newPlanCheck(a),
 		a.mutationWithReason(command("rollback [VERSION] --reason TEXT"),
 			func(ctx context.Context, c *client.Client, args []string, t api.ChangeOptions) (api.Change, error) {
 				return c.RollbackPlan(ctx, append(args, api.PreviousPlan)[0], t)
 			}),
+		a.mutationWithReason(command("undo CHANGE --reason TEXT"), mutateNamed((*client.Client).UndoChange)),
 		a.mutation(command("dismiss VERSION"), mutateNamed((*client.Client).DismissPlan)),
 	)
 }
@@ -69,14 +58,17 @@ func exportPlan(cmd *cobra.Command, a *globalFlags, c *client.Client, version, d
 	if err != nil {
 		return err
 	}
+	document := filepath.Join(dir, "service.json")
 	if err := b.WriteTo(dir); err != nil {
+		return err
+	}
+	if err := remoteplan.MarkExported(document, found); err != nil {
 		return err
 	}
 	name := "plan"
 	if found != nil {
 		name += " " + found.Text
 	}
-	document := filepath.Join(dir, "service.json")
 	return a.show(cmd.OutOrStdout(), map[string]any{"version": found, "document": document, "files": len(b.Files)}, func(w io.Writer) {
 		fmt.Fprintf(w, "%s written to %s, with %s\n", name, document, api.Counted(len(b.Files), "file"))
 	})
@@ -145,12 +137,12 @@ func writeProblem(w io.Writer, p *api.PlanProblem) {
 }
 
 func writePlans(w io.Writer, all *api.PlanHistory) {
-	output.Table(w, []any{"PLAN", "COMMITTED", "PRIMARY", "BY", "SERVING", "PARENT", "REASON"}, all.Plans, func(p *api.PlanEntry) []any {
+	output.Table(w, []any{"PLAN", "COMMITTED", "PRIMARY", "BY", "SERVING", "PARENT", "REASON", "CHANGED"}, all.Plans, func(p *api.PlanEntry) []any {
 		parent := "-"
 		if p.Parent != nil {
 			parent = fmt.Sprintf("%d.%d", p.Parent.Term, p.Parent.Seq)
 		}
-		return []any{p.Version.Text, formatTime(&p.At), p.Writer, p.By, p.Serving, parent, p.Reason}
+		return []any{p.Version.Text, formatTime(&p.At), p.Writer, p.By, p.Serving, parent, p.Reason, strings.Join(p.Objects, " ")}
 	})
 	for i := range all.Plans {
 		switch p := &all.Plans[i]; {
@@ -162,32 +154,60 @@ func writePlans(w io.Writer, all *api.PlanHistory) {
 	}
 }
 
-func writePlanDiff(w io.Writer, d *api.PlanDiff) {
-	fmt.Fprintf(w, "%s -> %s\n", d.From.Text, d.To.Text)
-	writeAnswerChanges(w, &d.Answers)
-	fmt.Fprint(w, d.Document)
+// documentFlags say how a file is merged into the plan.
+type documentFlags struct {
+	source    string
+	overwrite []string
+}
+
+func addSourceFlag(cmd *cobra.Command) *documentFlags {
+	f := &documentFlags{}
+	cmd.Flags().StringVar(&f.source, "source", "", "name under which the document is remembered (default: the name of the file)")
+	return f
+}
+
+func addDocumentFlags(cmd *cobra.Command) *documentFlags {
+	f := addSourceFlag(cmd)
+	cmd.Flags().StringSliceVar(&f.overwrite, "overwrite", nil, "replace what others have changed in these objects, such as backend/pay-eu")
+	cmd.Flags().Lookup("overwrite").NoOptDefVal = api.OverwriteAll
+	return f
+}
+
+func (f *documentFlags) read(file string) (api.Bundle, error) {
+	b, err := remoteplan.Read(file)
+	b.Source, b.Overwrite = cmp.Or(f.source, b.Source), f.overwrite
+	return b, err
+}
+
+func newPlanCheck(a *globalFlags) *cobra.Command {
+	cmd := command("check FILE")
+	document := addDocumentFlags(cmd)
+	cmd.RunE = runCheck(a, func(ctx context.Context, c *client.Client, args []string) (api.PlanCheck, error) {
+		b, err := document.read(args[0])
+		if err != nil {
+			return api.PlanCheck{}, err
+		}
+		found, err := c.CheckPlan(ctx, b)
+		remoteplan.LocateProblems(args[0], &found)
+		return found, err
+	}, writePlanCheck, func(found *api.PlanCheck) bool { return found.OK })
+	return cmd
 }
 
 func newPlanApply(a *globalFlags) *cobra.Command {
 	var version string
 	cmd := command("apply FILE")
+	document := addDocumentFlags(cmd)
 	apply := func(ctx context.Context, c *client.Client, args []string, t api.ChangeOptions) (api.Change, error) {
-		b, err := remoteplan.Read(args[0])
+		b, err := document.read(args[0])
 		if err != nil {
 			return api.Change{}, err
-		}
-		if !cmd.Flags().Changed("if-version") {
-			p, err := c.Plan(ctx)
-			if err != nil {
-				return api.Change{}, err
-			}
-			version = p.Version.Text
 		}
 		defer followTrial(ctx, c, cmd.ErrOrStderr())()
 		out, err := c.PutPlan(ctx, b, version, t)
 		return out, remoteplan.LocateError(args[0], err)
 	}
-	cmd.Flags().StringVar(&version, "if-version", "", "apply only if this version is still active; empty accepts any")
+	cmd.Flags().StringVar(&version, "if-version", "", "apply only if this version is still active")
 	return a.guardedMutation(cmd, apply)
 }
 
@@ -201,6 +221,7 @@ func writePlanCheck(w io.Writer, p *api.PlanCheck) {
 		h := &p.Hidden[i]
 		fmt.Fprintf(w, "hidden: the plan sets %s %s to %s, but an override takes precedence: %s\n", h.Object, h.Property, h.Plan, overrideText(h.Property, &h.Intent))
 	}
+	output.Lines(w, "", p.Notes)
 	if p.Answers != nil {
 		writeAnswerChanges(w, p.Answers)
 	}

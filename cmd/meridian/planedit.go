@@ -13,7 +13,6 @@ import (
 	"meridian/admin/api"
 	"meridian/admin/client"
 	"meridian/cmd/meridian/output"
-	"meridian/cmd/meridian/remoteplan"
 	"meridian/cmd/meridian/yamledit"
 	"meridian/configs"
 	"meridian/internal/text/textfile"
@@ -87,7 +86,7 @@ func editCommand(a *globalFlags, kind, action string, cmd *cobra.Command) *cobra
 			return out, err
 		}
 		defer followTrial(ctx, c, cmd.ErrOrStderr())()
-		return remoteplan.Edit(ctx, c, e, t)
+		return c.EditResources(ctx, e, t)
 	})
 }
 

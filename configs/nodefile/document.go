@@ -33,9 +33,9 @@ type NodeDocument struct {
 	Cluster *ClusterSection `json:"cluster,omitempty"`
 	// Anycast and backup routes that BIRD announces for this node. Default: none.
 	BGP *BGPSection `json:"bgp,omitempty"`
-	// Where the plan comes from. With file, it is the primary node's service document. With
-	// api, the service document provides only the first plan, and later changes are made
-	// through the admin API. api requires cluster. Default: file.
+	// With file, the primary applies the edits of its service document. With api, that document
+	// provides only the first plan. Commands can change the plan in both cases. api requires
+	// cluster. Default: file.
 	PlanSource string `json:"planSource,omitempty" rule:"enum=file|api"`
 	// Path of the service document, relative to the node file. It is optional for a cluster
 	// node that has cluster.join or planSource: api, because such a node gets the plan from

@@ -238,36 +238,4 @@ func (s Compiled) removedCertificates(next Compiled) (out []Removal) {
 	return out
 }
 
-// DroppedLocations returns the locations that the gateway profile loses because next is the
-// first plan to list its endpoints.
-func (s Compiled) DroppedLocations(next *configs.Bundle) (out []string) {
-	listed := gatewayEndpoints(next)
-	id, found := s.FindProfile(s.Name)
-	if !found || len(listed) == 0 || len(gatewayEndpoints(s.Bundle)) > 0 {
-		return nil
-	}
-	kept := map[routing.LocationName]bool{}
-	for i := range listed {
-		if location, known := s.Names.Find(listed[i].Location); known && listed[i].AnswersGateways() {
-			kept[location] = true
-		}
-	}
-	implicit := s.Plan.Profiles[id].Endpoints
-	for i := range implicit {
-		if !kept[implicit[i].Location] {
-			out = append(out, string(implicit[i].Location))
-		}
-	}
-	return out
-}
 
-// gatewayEndpoints returns the endpoints that the document lists for the gateway profile.
-func gatewayEndpoints(b *configs.Bundle) []configs.EndpointDocument {
-	name := configs.CanonicalProfileName(b.Decoded().Zone, b.Decoded().Name)
-	for i := range b.Decoded().Profiles {
-		if p := &b.Decoded().Profiles[i]; configs.CanonicalProfileName(b.Decoded().Zone, p.Name) == name {
-			return p.Endpoints
-		}
-	}
-	return nil
-}

@@ -80,7 +80,7 @@ PUT /v1/plan {"plan":PLAN}
 PUT /v1/plan?dryRun=true {"plan":PLAN}
 POST /v1/plan/check PLAN
 POST /v1/plan/dismiss {"version":"1"}
-POST /v1/plan/rollback {"to":"1","reason":"test"}
+POST /v1/plan/compare PLAN
 GET /v1/profiles/shop
 PATCH /v1/profiles/shop {"profileStatus":"Disabled"}
 PATCH /v1/profiles/shop/activation {"location":"westus2"}

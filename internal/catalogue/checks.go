@@ -133,7 +133,7 @@ func Checks() []Check {
 		{Name: CheckEmptyPool, Scope: OfCommand, ForTeams: true, Finds: "disables the last enabled member of a pool"},
 		{Name: CheckStored, Scope: OfCommand, Finds: "cannot be saved to the disk"},
 		{Name: CheckAlive, Scope: OfCommand, Finds: "forgets a node that is running"},
-		{Name: CheckMajority, Scope: OfCommand, Finds: "promotes a node that reaches no majority of three or more locations"},
+		{Name: CheckMajority, Finds: "comes from a primary, or promotes a node, that reaches a minority of three or more locations"},
 		{Name: CheckNewerPlan, Scope: OfCommand, Finds: "promotes a node that cannot apply the newest plan"},
 
 		{Name: CheckLocation, Scope: OfDrill, Finds: "the location is disabled or down already"},

@@ -445,7 +445,8 @@ func problems() [problemCount]Problem {
 
 		{
 			Code: PlanRejected, Severity: Warning, Kind: Plans,
-			Advice: "The service document is invalid, so the previous plan stays active. Run `meridian check`.",
+			Advice: "The service document is invalid, [conflicts with another change](../operate/writers.md), or was edited " +
+				"on a former primary. The previous plan stays active. Run `meridian plan check FILE`.",
 		},
 		{
 			Code: PlanOutdated, Severity: Warning, Kind: Plans,
@@ -490,7 +491,7 @@ func problems() [problemCount]Problem {
 			Code: PlanFileIgnored, Severity: Info, Kind: Plans, Scope: OwnNode,
 			Advice: "This node's service document differs from the plan. The file is ignored if another node is the " +
 				"primary or `planSource` is `api`. A [promoted node](../operate/runbooks.md#the-primary-is-lost) or a " +
-				"restored one also ignores its file until you edit it, as does the primary after a rollback.",
+				"restored one applies only the edits that you make to its file afterwards.",
 		},
 		{
 			Code: PlanNotRenewed, Severity: Warning, Kind: Plans,

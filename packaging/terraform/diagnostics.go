@@ -35,8 +35,6 @@ func advice(err error) string {
 		return "The object has changed since Terraform read it. Plan again to see the difference."
 	case kind == api.Conflict && strings.Contains(text, "plan held:"):
 		return "The change was not applied. To skip a safety check, add its name to bypass in the provider block."
-	case kind == api.Conflict && strings.Contains(text, "planSource: file"):
-		return "Terraform can change the plan only with planSource: api in the node files."
 	case kind == api.Unauthorized:
 		return "Set token or token_file in the provider block, or MERIDIAN_TOKEN, to a valid token."
 	}

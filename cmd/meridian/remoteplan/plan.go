@@ -3,18 +3,18 @@ package remoteplan
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"regexp"
 	"unicode/utf8"
 
 	"meridian/admin/api"
 	"meridian/admin/client"
-	"meridian/cmd/meridian/yamledit"
 	"meridian/configs"
 	"meridian/configs/yamldoc"
-	"meridian/node/declare/plans/resource"
 )
 
 // Fetch downloads a plan. An empty version selects the active one.
@@ -31,14 +31,20 @@ func Fetch(ctx context.Context, c *client.Client, version string) (*configs.Bund
 	return b, sent.Version, err
 }
 
-// Read reads a service document and the files that it refers to. It returns an
+// anyZone lets the file of a team be read before its zone is known.
+const anyZone = "zone.invalid"
+
+// Read reads a service document or the file of a team, and the files that it refers to. It returns an
 // error with line numbers if the document cannot be parsed. The original text is sent
 // to the node, so that the node's errors have the same line numbers as the file. A document
 // with includes is sent merged.
 func Read(file string) (api.Bundle, error) {
-	b, err := configs.LoadBundle(file)
+	b, err := configs.LoadSource(anyZone, file)
 	if err != nil {
 		return api.Bundle{}, err
+	}
+	if b.Document == nil && b.Partial {
+		return api.Bundle{}, b.Err()
 	}
 	if b.Document == nil {
 		_, problems := b.Compile(configs.Options{})
@@ -49,7 +55,12 @@ func Read(file string) (api.Bundle, error) {
 	if err != nil {
 		return api.Bundle{}, err
 	}
-	out := api.Bundle{Name: "service.json", Document: string(b.AsSubmitted())}
+	out := api.Bundle{Name: "service.json", Document: string(b.AsSubmitted()), Source: filepath.Base(file)}
+	if data, err := os.ReadFile(versionFile(file)); err == nil {
+		if err := json.Unmarshal(data, &out.Version); err != nil {
+			return out, fmt.Errorf("reading %s: %w", versionFile(file), err)
+		}
+	}
 	for _, f := range b.Files {
 		out.Files = append(out.Files, api.File{Path: f.Name, Data: f.Data})
 	}
@@ -59,9 +70,20 @@ func Read(file string) (api.Bundle, error) {
 	return out, nil
 }
 
+// versionFile returns the name of the file that says from which plan a document was exported.
+func versionFile(document string) string {
+	return filepath.Join(filepath.Dir(document), "."+filepath.Base(document)+".version")
+}
+
+// MarkExported records from which plan a document was exported, so that applying it changes only what was edited.
+func MarkExported(document string, v *api.PlanVersion) error {
+	data, _ := json.Marshal(v) // it has only numbers and strings
+	return os.WriteFile(versionFile(document), data, 0o644)
+}
+
 // LocateProblems maps the problems of a merged document to the files that it came from.
 func LocateProblems(file string, found *api.PlanCheck) {
-	b, err := configs.LoadBundle(file)
+	b, err := configs.LoadSource(anyZone, file)
 	if err != nil || !b.HasIncludes() {
 		return
 	}
@@ -80,7 +102,7 @@ func LocateError(file string, rejection error) error {
 	if kind := client.KindOf(rejection); kind != api.Invalid && kind != api.Conflict {
 		return rejection
 	}
-	b, err := configs.LoadBundle(file)
+	b, err := configs.LoadSource(anyZone, file)
 	if err != nil || !b.HasIncludes() {
 		return rejection
 	}
@@ -89,47 +111,6 @@ func LocateError(file string, rejection error) error {
 		parts := problem.FindStringSubmatch(line)
 		return b.Locate(parts[1], parts[2]).String()
 	}))
-}
-
-// Edit has the primary apply an edit. If the plan is read from a file, the error says how
-// to edit that file.
-func Edit(ctx context.Context, c *client.Client, e api.ResourceEdit, t api.ChangeOptions) (api.Change, error) {
-	out, refusal := c.EditResources(ctx, e, t)
-	if client.KindOf(refusal) != api.Conflict {
-		return out, refusal
-	}
-	p, err := c.Plan(ctx)
-	if err != nil || p.Source != "file" {
-		return out, refusal
-	}
-	before, _, err := Fetch(ctx, c, p.Version.Text)
-	if err != nil {
-		return out, refusal
-	}
-	after, err := resource.Apply(before, e)
-	if err != nil {
-		return out, err
-	}
-	return out, fileEditInstructions(&p, before, after, e.Changes[0])
-}
-
-// fileEditInstructions returns an error that shows a change, and where to make it.
-func fileEditInstructions(p *api.PlanState, before, after *configs.Bundle, c api.ResourceChange) error {
-	where, diff := p.File+" on node "+p.Writer.Name, ""
-	for i, b := range []*configs.Bundle{before, after} {
-		d, err := resource.Open(b)
-		if err != nil {
-			return err
-		}
-		if r, err := d.Get(c.Kind, c.Name); err == nil {
-			diff += fmt.Sprintf("\n%c %s", "-+"[i], yamledit.Flow(r.Value))
-		}
-		if local, err := configs.LoadBundle(p.File); err == nil && b == before && local.Hash == p.Version.Hash {
-			file, line, _ := local.Place(d.Path(c.Kind, c.Name))
-			where = fmt.Sprintf("%s:%d", file, line)
-		}
-	}
-	return fmt.Errorf("nothing was changed, because the plan is read from a file; %s the %s in %s%s", c.Action, api.ResourceKindOf(c.Kind).Noun, where, diff)
 }
 
 // OutcomeUnknown reports whether no node has responded, so that a change may or may not have been made.

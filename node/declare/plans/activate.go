@@ -153,12 +153,12 @@ func (ac *Activator) remember(before, g *snapshot.Generation, e api.Event) {
 	if len(e.Profiles) == 0 {
 		return
 	}
-	was, is := planhead.ShowVersion(before.Version).Text, planhead.ShowVersion(g.Version).Text
+	is := planhead.ShowVersion(g.Version).Text
 	e.Text = fmt.Sprintf("%s applied plan %s", api.DescribeCaller(e.By), is)
 	if e.By == byFile {
 		e.Text = "an edit of the service document (plan " + is + ")"
 	}
-	e.Text += ". To undo it, run: meridian plan rollback " + was + " --reason WHY" + confirmation(ac.o, g, before)
+	e.Text += ". To undo it, run: meridian plan undo " + changeID(g.Version) + " --reason WHY" + confirmation(ac.o, g, before)
 	ac.mu.Lock()
 	defer ac.mu.Unlock()
 	ac.recent = append(ac.recent[max(0, len(ac.recent)+1-maxRecent):], e)

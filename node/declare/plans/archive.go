@@ -8,6 +8,7 @@ import (
 	"meridian/node/base/planhead"
 	"meridian/node/declare/plans/planstore"
 	"meridian/node/declare/plans/plansync"
+	"meridian/node/declare/plans/sources"
 	"meridian/node/state/safety"
 	"meridian/node/state/snapshot"
 )
@@ -17,6 +18,8 @@ type Archive struct {
 	o       *Options
 	history *planstore.History
 	syncer  *plansync.Syncer
+	sources *sources.Store
+	owners  *Ownership
 }
 
 // PlanDocument returns the document and files of a plan. An empty version selects the
@@ -36,8 +39,8 @@ func (ar *Archive) PlanDocument(ctx context.Context, version string) (api.Bundle
 	return showBundle(kept.Bundle, kept.Version), nil
 }
 
-// PlanHistory lists up to limit plans, newest first.
-func (ar *Archive) PlanHistory(_ context.Context, limit int) ([]api.PlanEntry, error) {
+// PlanHistory lists up to limit plans, newest first. With profiles, it lists only their changes.
+func (ar *Archive) PlanHistory(_ context.Context, limit int, profiles []string) ([]api.PlanEntry, error) {
 	l := ar.o.Publisher.Load()
 	lost := ar.history.Unresolved()
 	var out []api.PlanEntry
@@ -45,19 +48,32 @@ func (ar *Archive) PlanHistory(_ context.Context, limit int) ([]api.PlanEntry, e
 		if len(out) == limit {
 			break
 		}
-		e := api.PlanEntry{
-			Version: planhead.ShowVersion(p.Version()), At: p.At, By: p.By, Reason: p.Reason, Writer: p.Writer, Bytes: p.Bytes,
-			Serving: l != nil && l.Version == p.Version(), Superseded: p.Superseded,
+		if len(profiles) > 0 {
+			isOthers := func(object string) bool { return !ar.owners.isOwn(l, profiles, object) }
+			if p.Objects = slices.DeleteFunc(slices.Clone(p.Objects), isOthers); len(p.Objects) == 0 {
+				continue
+			}
 		}
-		if p.Parent.Hash != "" {
-			e.Parent = new(planhead.ShowVersion(p.Parent))
-		}
+		e := showEntry(p)
+		e.Serving = l != nil && l.Version == p.Version()
 		if slices.ContainsFunc(lost, func(o planstore.Entry) bool { return o.Version() == p.Version() }) {
 			e.Restore = planstore.RestoreCommand(p.Version())
 		}
 		out = append(out, e)
 	}
 	return out, nil
+}
+
+func showEntry(p planstore.Entry) api.PlanEntry {
+	const maxObjects = 100
+	e := api.PlanEntry{
+		Version: planhead.ShowVersion(p.Version()), At: p.At, By: p.By, Reason: p.Reason, Writer: p.Writer, Bytes: p.Bytes,
+		Superseded: p.Superseded, Objects: p.Objects[:min(len(p.Objects), maxObjects)],
+	}
+	if p.Parent.Hash != "" {
+		e.Parent = new(planhead.ShowVersion(p.Parent))
+	}
+	return e
 }
 
 // PlanDiff compares the documents of two plans and the DNS answers that they give with

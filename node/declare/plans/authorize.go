@@ -2,6 +2,7 @@ package plans
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 
@@ -57,6 +58,25 @@ func (ow *Ownership) Owns(profiles []string, object string) bool {
 	return l != nil && ow.index(l.Generation).Owns(profiles, object)
 }
 
+// isOwn is like mayChange, but an object that does not exist must be named after one of the profiles. l may be nil.
+func (ow *Ownership) isOwn(l *snapshot.Live, profiles []string, object string) bool {
+	_, name, _ := strings.Cut(object, "/")
+	name, _, _ = strings.Cut(name, "/")
+	isPrefix := func(profile string) bool { return strings.HasPrefix(name+"-", profile+"-") }
+	return l != nil && ow.mayChange(l, profiles, object) &&
+		(slices.ContainsFunc(profiles, isPrefix) || ow.index(l.Generation).Owns(profiles, object))
+}
+
+// mayChange reports whether an object, as package merge names it, belongs to some profiles or may be created by them.
+func (ow *Ownership) mayChange(l *snapshot.Live, profiles []string, object string) bool {
+	kind, name, _ := strings.Cut(object, "/")
+	if parent := api.ResourceKindOf(kind).Parent; parent != "" {
+		kind = parent
+		name, _, _ = strings.Cut(name, "/")
+	}
+	return scope.CheckName(profiles, ow.index(l.Generation), kind, name) == nil
+}
+
 // ProfileName implements admin.Ownership.
 func (ow *Ownership) ProfileName(text string) string {
 	if l := ow.o.Publisher.Load(); l != nil {
@@ -84,7 +104,8 @@ func (ow *Ownership) applyEdit(l *snapshot.Live, e api.ResourceEdit, t api.Chang
 }
 
 // compileProposal compiles a proposal, and rejects it if it changes more than its author may.
-func (ow *Ownership) compileProposal(before *snapshot.Live, p proposal, v intent.PlanVersion) (*snapshot.Generation, error) {
+func (ow *Ownership) compileProposal(before *snapshot.Live, p proposal, v intent.PlanVersion) (_ *snapshot.Generation, err error) {
+	defer func() { err = p.document.locate(p.bundle, err) }()
 	if len(p.profiles) == 0 {
 		return ow.o.Compiler.Compile(p.bundle, p.source, v, before.GenerationOrNil())
 	}

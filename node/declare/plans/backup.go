@@ -15,6 +15,7 @@ import (
 	"meridian/node/base/replica"
 	"meridian/node/base/statefile"
 	"meridian/node/declare/plans/planstore"
+	"meridian/node/declare/plans/sources"
 )
 
 // Snapshot is the active plan with the list of earlier ones, as a backup holds it.
@@ -22,6 +23,7 @@ type Snapshot struct {
 	Head    planhead.Head     `json:"head"`
 	Plan    json.RawMessage   `json:"plan"` // see planstore.Encode
 	History []planstore.Entry `json:"history"`
+	Sources *sources.List     `json:"sources,omitempty"`
 
 	// Outdated says why this may not be the newest plan. It is empty if it is.
 	Outdated string `json:"-"`
@@ -48,6 +50,7 @@ func (ar *Archive) Snapshot() (s Snapshot, err error) {
 	s.History = slices.DeleteFunc(slices.Clone(ar.history.Entries()), func(e planstore.Entry) bool {
 		return !e.Standalone && e.Version().Compare(v) > 0
 	})
+	s.Sources = ar.sources.List()
 	s.Plan, err = planstore.Encode(v, l.Source, l.Bundle)
 	return s, err
 }
@@ -69,6 +72,7 @@ func (s *Snapshot) Restore(ctx context.Context, state *statefile.Dir, records *r
 	}
 	err := errors.Join(
 		planstore.Restore(state, s.Head.Version(), s.Plan, s.History),
+		state.SaveJSON(sources.File, cmp.Or(s.Sources, &sources.List{})),
 		state.SaveJSON(fileBlob, knownFile{Restored: true}),
 	)
 	if err != nil || records.Standalone() {

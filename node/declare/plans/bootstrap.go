@@ -2,6 +2,7 @@ package plans
 
 import (
 	"errors"
+	"path/filepath"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -27,7 +28,8 @@ type Bootstrap struct {
 	loads     *prometheus.CounterVec
 
 	initial    Initial
-	fileUnread bool // Open has left the service document of a standalone node to Plans.Start
+	replaced   *snapshot.Generation // the saved plan, until Open returns
+	fileUnread bool                 // Open has left the service document of a standalone node to Plans.Start
 }
 
 // Initial is the plan that a node starts with.
@@ -50,9 +52,16 @@ func (bs *Bootstrap) Open() error {
 	if g := bs.initial.Generation; g != nil && !bs.o.Clustered && !g.Provisional() {
 		if _, recorded := bs.history.Find(g.Version); !recorded {
 			v := g.Version
-			bs.history.Record(g, planhead.Head{Term: v.Term, Seq: v.Seq, Hash: v.Hash, At: g.Applied.UTC(), By: byFile})
+			bs.history.Record(bs.replaced, g, planhead.Head{
+				Term: v.Term, Seq: v.Seq, Hash: v.Hash, At: g.Applied.UTC(), By: byFile,
+				Document: filepath.Base(bs.o.File),
+			})
+		}
+		if b := bs.file.lastRead.Load(); b != nil && b.Hash == g.Version.Hash {
+			bs.file.merger.record(fileSubmission(bs.o, b), g.Version.Seq)
 		}
 	}
+	bs.replaced = nil
 	return err
 }
 
@@ -66,7 +75,7 @@ func (bs *Bootstrap) loadInitial() error {
 	if good != nil && good.Provisional() && !bs.o.Clustered { // a standalone node is its own primary
 		good = good.WithVersion(bs.role.NextVersion(), good.Source)
 	}
-	bs.fileUnread = !bs.o.Clustered && bs.file.known.Restored
+	bs.replaced, bs.fileUnread = good, !bs.o.Clustered && (bs.file.known.Restored || good != nil && bs.file.isMerged(good))
 	if good != nil && (bs.o.Clustered && bs.o.Heads.Known() || bs.fileUnread) {
 		// Plans.Follow or Plans.Start checks later whether the service document has changed.
 		bs.initial = Initial{Generation: good, Durable: bs.lastGood.Persist(good)}

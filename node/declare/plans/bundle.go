@@ -12,15 +12,23 @@ import (
 	"meridian/configs"
 	"meridian/internal/text/textfile"
 	"meridian/node/base/planhead"
+	"meridian/node/state/snapshot"
 )
 
-// parseBundle converts a plan that was submitted through the admin API.
-func parseBundle(b api.Bundle) (*configs.Bundle, error) {
+const defaultDocumentName = "service.yaml"
+
+// parseBundle converts a document that was submitted through the admin API. It can be the file of a team,
+// unless the active plan is nil.
+func parseBundle(active *snapshot.Live, b api.Bundle) (*configs.Bundle, error) {
+	zone := ""
+	if active != nil {
+		zone = active.Bundle.Decoded().Zone
+	}
 	files := map[string][]byte{}
 	for _, f := range b.Files {
 		files[f.Path] = f.Data
 	}
-	out, err := configs.NewBundle(cmp.Or(b.Name, "service.yaml"), []byte(b.Document), func(path string) ([]byte, error) {
+	out, err := configs.NewSource(zone, cmp.Or(b.Name, defaultDocumentName), []byte(b.Document), func(path string) ([]byte, error) {
 		if data, there := files[path]; there {
 			return textfile.Decode(data)
 		}
@@ -32,12 +40,9 @@ func parseBundle(b api.Bundle) (*configs.Bundle, error) {
 	return out, nil
 }
 
-func (st *Status) parseDraft(in api.Bundle) (*configs.Bundle, error) {
-	b, err := parseBundle(in)
-	if l := st.o.Publisher.Load(); err == nil && l != nil && st.file.primarySource() != "file" {
-		return b.KeepExternalDNS(l.Bundle)
-	}
-	return b, err
+func versionOf(v *api.PlanVersion) intent.PlanVersion {
+	v = cmp.Or(v, &api.PlanVersion{})
+	return intent.PlanVersion{Term: v.Term, Seq: v.Seq, Hash: v.Hash}
 }
 
 func showBundle(b *configs.Bundle, v intent.PlanVersion) api.Bundle {

@@ -11,6 +11,7 @@ import (
 	"meridian/internal/catalogue"
 	"meridian/node/base/members/rpc"
 	"meridian/node/base/planhead"
+	"meridian/node/declare/plans/planstore"
 	"meridian/node/declare/plans/plansync"
 	"meridian/node/declare/plans/primary"
 	"meridian/node/state/snapshot"
@@ -23,7 +24,7 @@ type executor struct {
 	role     *primary.Role
 	syncer   *plansync.Syncer
 	file     *serviceFile
-	owners   *Ownership
+	merger   *merger
 	failures *Failures
 	submits  *submitter
 	removals *remover
@@ -34,10 +35,11 @@ const callWrite rpc.Method[changeRequest, changeResponse] = "write"
 
 // changeRequest is a plan change that a node forwards to the primary.
 type changeRequest struct {
-	Promote bool              `json:"promote,omitempty"`
+	Promote bool              `json:"promote,omitempty"` // with To or Undo, as part of that
 	Bundle  *api.Bundle       `json:"bundle,omitempty"`
 	Edit    *api.PlanEdit     `json:"edit,omitempty"`
-	To      string            `json:"to,omitempty"` // version to roll back to; Bundle has it in case the primary does not
+	To      string            `json:"to,omitempty"`   // version to roll back to; Bundle has it in case the primary does not
+	Undo    string            `json:"undo,omitempty"` // the change to revert
 	IfMatch string            `json:"ifMatch,omitempty"`
 	Terms   api.ChangeOptions `json:"terms"`
 	Caller  string            `json:"caller,omitempty"` // see Options.Caller
@@ -68,8 +70,11 @@ func (ex *executor) handleChange(ctx context.Context, _ cluster.NodeID, o change
 
 // execute executes a change on the primary, or on the node that is being promoted.
 func (ex *executor) execute(ctx context.Context, o changeRequest) (api.Change, error) {
-	if o.Promote {
+	if o.Promote && o.To+o.Undo == "" {
 		return ex.submits.promote(ctx, o.Terms)
+	}
+	if o.Promote {
+		ex.syncer.SyncWith(ctx, ex.o.Members.Reachable())
 	}
 	l := ex.o.Publisher.Load()
 	if err := ex.checkWritable(l, o); err != nil {
@@ -78,10 +83,10 @@ func (ex *executor) execute(ctx context.Context, o changeRequest) (api.Change, e
 	if o.To == api.PreviousPlan {
 		return ex.undoLatest(ctx, l, o)
 	}
-	if o.To != "" { // with the profiles of ExternalDNS, the hash may not be the one that resolves a superseded plan
+	if o.To != "" { // the result may not have the hash that resolves a superseded plan
 		if past, err := ex.syncer.EntryNamed(ctx, o.To); err != nil && o.Bundle == nil {
 			return api.Change{}, err
-		} else if past.Superseded && !past.Resolved {
+		} else if past.Superseded && !past.Resolved && len(o.Terms.Profiles) == 0 {
 			o.Dismiss = new(past.Branch())
 		}
 	}
@@ -103,68 +108,76 @@ func (ex *executor) execute(ctx context.Context, o changeRequest) (api.Change, e
 // proposalFor returns a proposal that applies a request to the plan that is active when its turn comes.
 func (ex *executor) proposalFor(ctx context.Context, o changeRequest) proposal {
 	p := proposal{source: "api", by: o.Terms.By, reason: o.Terms.Reason, bypass: o.Terms.Bypass, dismiss: o.Dismiss}
-	p.whole, p.rollback = o.To != "" || o.Bundle != nil, o.To != ""
+	p.rollback = o.To+o.Undo != ""
+	p.whole = p.rollback || o.Bundle != nil
 	if ex.file.source() == "file" {
 		p.source = ex.o.File
 	}
 	if o.Edit != nil && o.Edit.Now { // --now skips this safety check
 		p.bypass = append(slices.Clone(p.bypass), catalogue.CheckLiveLocation)
 	}
-	p.amend = func(l *snapshot.Live) (*configs.Bundle, error) {
-		if err := ex.checkWritable(l, o); err != nil { // the plan or the primary may have changed while waiting for the load lock
-			return nil, err
-		}
-		b, err := ex.requestedBundle(ctx, l, o)
-		if err == nil && (o.Bundle != nil || o.To != "") && ex.file.source() != "file" {
-			b, err = b.KeepExternalDNS(l.Bundle)
-		}
-		if err != nil {
-			return nil, err
-		}
-		return b, checkAccess(l.Bundle, b, o)
+	if o.Promote {
+		p.term = ex.submits.nextTerm(ex.o.Publisher.Load())
 	}
+	p.amend = func(l *snapshot.Live, p *proposal) (*configs.Bundle, error) { return ex.amend(ctx, l, o, p) }
 	return p
 }
 
+// amend implements proposal.amend for a request.
+func (ex *executor) amend(ctx context.Context, l *snapshot.Live, o changeRequest, p *proposal) (*configs.Bundle, error) {
+	if err := ex.checkWritable(l, o); err != nil { // the plan or the primary may have changed while waiting for the load lock
+		return nil, err
+	}
+	b, err := ex.requestedBundle(ctx, l, o, p)
+	if err != nil {
+		return nil, err
+	}
+	if o.Promote {
+		p.notes = append(p.notes, "this also makes node "+ex.o.Node+" the primary, because the present one cannot be reached")
+	}
+	return b, checkAccess(l.Bundle, b, o)
+}
+
 // checkWritable rejects a request if this node is not the primary, or if it was based
-// on another version of the plan. If plans come from a file, it allows only rolling back,
-// resolving a superseded plan, and applying the unchanged file.
+// on another version of the plan.
 func (ex *executor) checkWritable(l *snapshot.Live, o changeRequest) error {
 	switch {
 	case l == nil:
 		return api.Errorf(api.Unavailable, "this node has no active plan yet%s", ex.failures.noPlanAdvice())
-	case ex.role.Primary() != ex.o.Heads.Any.ID():
+	case !o.Promote && ex.role.Primary() != ex.o.Heads.Any.ID():
 		return ex.role.NotPrimaryError(ex.role.Primary())
 	case o.IfMatch != "" && o.IfMatch != planhead.ShowVersion(l.Version).Text:
 		return api.Errorf(api.Precondition, "the active plan is now %s, not %s; fetch the plan again and repeat the change",
 			planhead.ShowVersion(l.Version).Text, o.IfMatch)
-	case o.Edit != nil && o.Edit.Remove != "" && !o.Edit.Now: // draining only sets overrides
-	case ex.file.source() == "file" && o.To == "" && o.Dismiss == nil && !ex.isIgnoredFile(o.Bundle):
-		return api.Errorf(api.Conflict, "the plan is managed in the file %s on node %s (planSource: file); "+
-			"edit that file instead, and the node applies it automatically. "+
-			"To preview a copy, use meridian plan check", ex.o.File, ex.o.Node)
 	}
 	return nil
 }
 
 // requestedBundle returns the plan that results from applying a request to l.
-func (ex *executor) requestedBundle(ctx context.Context, l *snapshot.Live, o changeRequest) (*configs.Bundle, error) {
+func (ex *executor) requestedBundle(ctx context.Context, l *snapshot.Live, o changeRequest, p *proposal) (*configs.Bundle, error) {
 	switch {
 	case o.Dismiss != nil && o.To == "":
 		return l.Bundle, nil
+	case o.Undo != "":
+		return ex.merger.undo(ctx, l, o.Undo, p)
 	case o.To != "":
 		past, err := ex.syncer.DocumentNamed(ctx, o.To)
-		if err == nil {
-			return past.Bundle, nil
+		if err != nil && o.Bundle != nil {
+			past = &planstore.Plan{Version: versionOf(o.Bundle.Version)}
+			past.Bundle, err = parseBundle(nil, *o.Bundle)
 		}
-		if o.Bundle == nil {
+		if err != nil {
 			return nil, err
 		}
-		return parseBundle(*o.Bundle)
+		return ex.merger.rollBack(l, past, p)
 	case o.Bundle != nil:
-		return parseBundle(*o.Bundle)
+		d, err := ex.document(l, o)
+		if err != nil {
+			return nil, err
+		}
+		return ex.merger.planFor(ctx, l, d, p)
 	case o.Resources != nil:
-		return ex.owners.applyEdit(l, *o.Resources, o.Terms)
+		return ex.merger.owners.applyEdit(l, *o.Resources, o.Terms)
 	case o.Edit == nil:
 		return nil, api.Errorf(api.Invalid, "the request contains no change")
 	}
@@ -175,16 +188,20 @@ func (ex *executor) requestedBundle(ctx context.Context, l *snapshot.Live, o cha
 	return b, nil
 }
 
-// isIgnoredFile reports whether in matches this node's service document and differs
-// from the newest plan.
-func (ex *executor) isIgnoredFile(in *api.Bundle) bool {
-	if in == nil {
-		return false
+// document returns the document of a request. A copy of this node's file stands for that file, so that
+// an operator can apply it with --bypass or --overwrite.
+func (ex *executor) document(l *snapshot.Live, o changeRequest) (*submission, error) {
+	in := *o.Bundle
+	if o.IfMatch != "" && in.Name+in.Source == "" { // a program has read the plan and changed it
+		in.Version = new(planhead.ShowVersion(l.Version))
 	}
-	b, err := parseBundle(*in)
-	if err != nil || b.Hash == planHash(ex.o.Publisher.Load()) && !ex.failures.Refused() {
-		return false
+	d, err := ex.merger.parse(l, in, o.Terms)
+	if err != nil || d.bundle.Partial || ex.file.source() != "file" {
+		return d, err
 	}
-	hash, err := ex.file.hash()
-	return err == nil && hash == b.Hash
+	isNew := ex.merger.sources.List().Find(d.source.Is) == nil
+	if hash, _ := ex.file.hash(); hash != "" && hash == d.bundle.Hash && (isNew || l.Rejected != "") {
+		d.source = fileSubmission(ex.o, d.bundle).source
+	}
+	return d, nil
 }

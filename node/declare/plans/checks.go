@@ -13,6 +13,7 @@ import (
 	"meridian/node/declare/plans/primary"
 	"meridian/node/state/safety"
 	"meridian/node/state/snapshot"
+	"meridian/routing"
 )
 
 // checker decides whether a plan is held.
@@ -35,6 +36,11 @@ func (ck *checker) check(ctx context.Context, before *snapshot.Live, g *snapshot
 ) (held *HeldPlan, running map[cluster.NodeID]bool) {
 	running = ck.peers.rollCall(ctx) // first, because the safety checks send the plan to other nodes too
 	held = &HeldPlan{At: time.Now(), Version: g.Version}
+	if reached, all := reachedLocations(ck.o, running); all >= 3 && 2*reached < all && before != nil && !before.Provisional() &&
+		!slices.Contains(bypass, catalogue.CheckMajority) {
+		held.Dangers = []safety.Violation{{Rule: catalogue.CheckMajority, Text: minorityText(ck.o, reached, all)}}
+		return held, running
+	}
 	held.Dangers = ck.runSafetyChecks(ctx, before, g, bypass, dryRun)
 	if len(held.Dangers) > 0 && !dryRun {
 		return held, running
@@ -48,6 +54,22 @@ func (ck *checker) check(ctx context.Context, before *snapshot.Live, g *snapshot
 		}
 	}
 	return held, running
+}
+
+// reachedLocations counts the locations that have nodes, and those among them that have this node or a running one.
+func reachedLocations(o *Options, running map[cluster.NodeID]bool) (reached, all int) {
+	places, responding := map[routing.LocationName]bool{}, map[routing.LocationName]bool{}
+	for _, n := range o.Members.Registered() {
+		if places[n.Place] = true; running[n.ID] || n.ID == o.Heads.Any.ID() {
+			responding[n.Place] = true
+		}
+	}
+	return len(responding), len(places)
+}
+
+func minorityText(o *Options, reached, all int) string {
+	return fmt.Sprintf("node %s reaches only %d of %d locations, so the others may still be changing the plan. "+
+		"If they are lost, use --bypass %s and give a reason", o.Node, reached, all, catalogue.CheckMajority)
 }
 
 // runSafetyChecks returns the checks that hold g, except those in bypass.
@@ -121,7 +143,7 @@ func (ck *checker) holdAtStart(saved, g *snapshot.Generation) error {
 			ck.o.Logger.Error("dnssec keys not created", "reason", d.Text)
 		}
 	default:
-		dangers = append(ck.checkLiveTraffic(ctx, saved, g, nil, false), ck.earlierFailures(saved, g)...)
+		dangers = append(ck.checkLiveTraffic(ctx, saved, g, nil, false), ck.earlierFailures(saved, g, g.Bundle.Hash)...)
 		dangers = append(dangers, ck.checkDNSSEC(ctx, saved, g, nil, len(dangers) > 0)...)
 	}
 	return ck.failures.holdFor(g, dangers)

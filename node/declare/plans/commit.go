@@ -8,6 +8,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster"
+	"meridian/cluster/intent"
 	"meridian/internal/catalogue"
 	"meridian/internal/text/shorten"
 	"meridian/node/base/members/rpc"
@@ -26,7 +27,7 @@ type committer struct {
 	role      *primary.Role
 	lock      *loadLock
 	file      *serviceFile
-	owners    *Ownership
+	merger    *merger
 	failures  *Failures
 	peers     *peerCompiler
 	checks    *checker
@@ -47,14 +48,13 @@ func (cm *committer) commit(ctx context.Context, before *snapshot.Live, p propos
 	if err != nil {
 		return out, err
 	}
-	g, err := cm.owners.compileProposal(before, p, v)
+	g, err := cm.merger.owners.compileProposal(before, p, v)
 	if err != nil {
 		return out, err
 	}
 	if !p.endsMigration() {
 		continueMigration(before.GenerationOrNil(), g) // before the other nodes get the plan
 	}
-	cm.checks.allowUndo(&p, g)
 	ctx = rpc.WithSkipList(ctx)
 	defer func() { cm.o.Canary.End(ctx, err == nil) }()
 	held, err := cm.checks.checkProposal(ctx, before, g, p)
@@ -65,7 +65,8 @@ func (cm *committer) commit(ctx context.Context, before *snapshot.Live, p propos
 		return out, api.Errorf(api.Unavailable, "the plan was not applied because checking it on the other nodes was interrupted: %v", err)
 	}
 	if len(held.Dangers)+len(held.Rejections) > 0 {
-		if p.isShared() && !p.rollback { // a refused rollback leaves nothing to correct
+		// A refused rollback leaves nothing to correct, and a command must not hide that the file is held.
+		if p.isShared() && !p.rollback && (p.isFile() || !cm.failures.holdsFile(before)) {
 			cm.failures.hold(held)
 		}
 		return out, held
@@ -76,10 +77,8 @@ func (cm *committer) commit(ctx context.Context, before *snapshot.Live, p propos
 	cm.warn(p, held.Warnings)
 	previous, _ := cm.o.Heads.Newest()
 	h := cm.newHead(g, before, previous, p)
-	if p.term != 0 && p.fileHash != "" { // first, so that a crash cannot leave a primary without this record
-		cm.file.remember(p.fileHash, p.term)
-	} else if p.rollback {
-		cm.file.ignoreUntilEdited(before)
+	if p.term != 0 { // first, so that a crash cannot leave a primary without this record
+		cm.file.adopt(p.term, before.Version.Seq)
 	}
 	out.delivery, err = cm.writeHead(ctx, g, h, p, func() {
 		out.answers = cm.applyCommitted(before, g, previous, h, p)
@@ -102,25 +101,42 @@ func (cm *committer) warn(p proposal, warnings []api.Finding) {
 
 // applyCommitted activates the plan g after its head h has replaced previous.
 func (cm *committer) applyCommitted(before *snapshot.Live, g *snapshot.Generation, previous, h planhead.Head, p proposal) api.AnswerChanges {
-	if p.isShared() {
-		cm.failures.clearHeld()
-	}
 	cm.peers.forgetLost(g.Version.Hash)
 	cm.failures.clearApplyFailure()
 	if p.term != 0 {
 		cm.file.setProposed(true) // the promotion has already read the file
 	}
-	cm.history.Record(g, h)
+	cm.history.Record(before.GenerationOrNil(), g, h)
 	if p.whole {
-		cm.history.SetSuspect(g.Bundle.Hash, false, nil)
+		cm.history.SetSuspect(p.suspectID(), false, nil)
 	}
 	if cm.o.Clustered && previous.Version().Compare(h.Parent) > 0 { // this node never applied the previous head
 		cm.history.RecordSuperseded(cm.history.EntryFor(previous))
 	}
 	diff := cm.activator.activate(before, g)
 	cm.checks.recordShift(h.At, before, g)
-	cm.file.noteCommit(p.fileHash, g)
+	cm.settle(before, p, g.Version)
 	return diff
+}
+
+// settle notes that the active plan, whose version is v, has all the changes of p. before may be nil.
+func (cm *committer) settle(before *snapshot.Live, p proposal, v intent.PlanVersion) {
+	cm.merger.record(p.document, v.Seq)
+	endsRejection := p.isFile() || p.term != 0
+	if endsRejection || p.isShared() && !cm.failures.holdsFile(before) {
+		cm.failures.clearHeld()
+	}
+	if p.isFile() {
+		cm.file.remember(p.document.bundle.Hash, v.Term)
+		cm.file.clearIgnored()
+	}
+	switch {
+	case before == nil || before.Rejected == "":
+	case endsRejection:
+		cm.o.Publisher.SetRejected("")
+	default: // a new plan has cleared it
+		cm.o.Publisher.SetRejected(before.Rejected)
+	}
 }
 
 // newHead builds the head that announces g. before is the active plan, which g
@@ -129,7 +145,10 @@ func (cm *committer) newHead(g *snapshot.Generation, before *snapshot.Live, prev
 	h := planhead.Head{
 		Term: g.Version.Term, Seq: g.Version.Seq, Hash: g.Version.Hash, Writer: cm.o.Heads.Any.ID(), At: time.Now().UTC(),
 		By: headText(p.by), Reason: headText(p.reason), Source: headText(p.source),
-		Resolved: cm.history.ResolvedBy(previous, p.bundle.Hash, p.dismiss), Reapplied: p.matches != "",
+		Resolved: cm.history.ResolvedBy(previous, p.bundle.Hash, p.dismiss), RevertsFrom: p.revertsFrom,
+	}
+	if p.document != nil {
+		h.Document = headText(p.document.source.Name)
 	}
 	if before != nil && !before.Provisional() {
 		h.Parent = before.Version
@@ -170,7 +189,7 @@ func (cm *committer) writeHead(ctx context.Context, g *snapshot.Generation, h pl
 		apply()
 		return cm.activator.checkSaved()
 	}}
-	if p.by == byFile || !cm.o.Clustered { // the file is read again after a restart
+	if p.by == byFile || !cm.o.Clustered && p.rollback { // a repair must work, and the file is read again after a restart
 		b.Bypass = []string{catalogue.CheckStored}
 	}
 	if cm.o.Clustered { // a standalone node needs no head
@@ -201,7 +220,7 @@ func (cm *committer) restoreHead(ctx context.Context) {
 	h := cm.newHead(l.Generation, nil, previous, p)
 	h.Parent = previous.Version()
 	h.Lineage = previous.Ancestry().With(planhead.Span{Term: h.Term, Writer: h.Writer, First: previous.Seq + 1, Last: h.Seq})
-	if _, err := cm.writeHead(ctx, l.Generation, h, p, func() { cm.history.Record(l.Generation, h) }); err != nil {
+	if _, err := cm.writeHead(ctx, l.Generation, h, p, func() { cm.history.Record(nil, l.Generation, h) }); err != nil {
 		cm.o.Logger.Error("plan not announced to peers", "error", err)
 	}
 }
@@ -217,10 +236,10 @@ func (cm *committer) headMissing() (h planhead.Head, l *snapshot.Live, missing b
 // describeCommitted completes a change once its plan is active.
 func (cm *committer) describeCommitted(out *api.Change, diff api.AnswerChanges, profiles []string) {
 	after := cm.o.Publisher.Load()
-	out.ID, out.Value = "plan-"+planhead.ShowVersion(after.Version).Text, planhead.ShowVersion(after.Version).Text
+	out.ID, out.Value = changeID(after.Version), planhead.ShowVersion(after.Version).Text
 	out.Answers = safety.OnlyProfiles(&diff, profiles)
 	for _, h := range overriddenSettings(cm.o, after, after.Generation) {
-		if len(profiles) > 0 && !cm.owners.Owns(profiles, h.Object) {
+		if len(profiles) > 0 && !cm.merger.owners.Owns(profiles, h.Object) {
 			continue
 		}
 		out.Notes = append(out.Notes, fmt.Sprintf("%s of %s remains %s because of an override set by %s", h.Property,

@@ -1,7 +1,7 @@
 // Package plans loads, checks, commits and applies plans. A plan is a version of the
 // service document together with the files that it references.
 //
-//	file or admin API ─► compile ─► safety checks ─► compile on peers ─► trial ─► commit ─► save ─► apply ─► announce
+//	file or admin API ─► merge ─► compile ─► safety checks ─► compile on peers ─► trial ─► commit ─► save ─► apply ─► announce
 //
 // One node, the primary, commits plans. Each promotion of another node starts a new
 // term. The other nodes learn of a plan through its head, a small signed record with
@@ -18,6 +18,9 @@
 // primary applies its service document only when the file changes (file.go). A plan from a
 // backup keeps its version, so it cannot replace a newer one (backup.go).
 //
+// A document is merged against the previous one from its source (documents.go, bases.go), and an undo is the
+// merge of a change in reverse (undo.go).
+//
 // Only one plan is loaded at a time, under the load lock (lock.go).
 //
 // # Components
@@ -29,6 +32,6 @@
 //	changes            executor, resumer, remover, submitter
 //	loading            Recompiler, Loader, Bootstrap, Follower
 //	steps of a load    committer, Activator, checker, peerCompiler
-//	state              Failures, Ownership, serviceFile, loadLock
-//	packages           plansync, primary, planstore, crashloop, planhead
+//	state              serviceFile, merger, Failures, Ownership, loadLock
+//	packages           merge, sources, plansync, primary, planstore, crashloop, planhead
 package plans

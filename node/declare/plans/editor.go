@@ -19,7 +19,7 @@ type Editor struct {
 	changes *executor
 }
 
-// PutPlan replaces the plan.
+// PutPlan applies a document.
 func (ed *Editor) PutPlan(ctx context.Context, b api.Bundle, ifMatch string, t api.ChangeOptions) (api.Change, error) {
 	return ed.forward(ctx, ed.role.Primary(), changeRequest{Bundle: &b, IfMatch: ifMatch, Terms: t})
 }
@@ -33,7 +33,7 @@ func (ed *Editor) EditPlan(ctx context.Context, e api.PlanEdit, ifMatch string, 
 func (ed *Editor) RollbackPlan(ctx context.Context, to string, t api.ChangeOptions) (api.Change, error) {
 	o := changeRequest{To: to, Terms: t}
 	if to == api.PreviousPlan { // this node may have missed plans
-		return ed.forward(ctx, ed.role.Primary(), o)
+		return ed.repair(ctx, o)
 	}
 	if p, err := ed.syncer.EntryNamed(ctx, to); err == nil { // otherwise the primary may still know it
 		o.To = planhead.ShowVersion(p.Version()).Text
@@ -41,8 +41,42 @@ func (ed *Editor) RollbackPlan(ctx context.Context, to string, t api.ChangeOptio
 			o.Bundle = new(showBundle(kept.Bundle, kept.Version))
 		}
 	}
-	return ed.forward(ctx, ed.role.Primary(), o)
+	return ed.repair(ctx, o)
 }
+
+// UndoChange reverts one change.
+func (ed *Editor) UndoChange(ctx context.Context, id string, t api.ChangeOptions) (api.Change, error) {
+	return ed.repair(ctx, changeRequest{Undo: id, Terms: t})
+}
+
+// repair is like forward. If the primary is lost while most locations are running, it promotes a node, and
+// prefers this one.
+func (ed *Editor) repair(ctx context.Context, o changeRequest) (api.Change, error) {
+	out, err := ed.forward(ctx, ed.role.Primary(), o)
+	if _, lost := errors.AsType[primaryLostError](err); !lost || ed.o.Publisher.Load() == nil {
+		return out, err
+	}
+	running := ed.changes.submits.checks.peers.rollCall(ctx)
+	if reached, all := reachedLocations(ed.o, running); 2*reached <= all || running[ed.role.Primary()] {
+		return out, err
+	}
+	var successor cluster.NodeID
+	for _, n := range ed.o.Members.Registered() {
+		if !n.Disposable() && (n.ID == ed.o.Heads.Any.ID() || successor == "" && running[n.ID]) {
+			successor = n.ID
+		}
+	}
+	if successor == "" {
+		return out, err
+	}
+	o.Promote = true
+	return ed.send(ctx, successor, o)
+}
+
+// primaryLostError means that a change was not sent.
+type primaryLostError struct{ error }
+
+func (e primaryLostError) Unwrap() error { return e.error }
 
 // DismissPlan stops all nodes from reporting a superseded plan. The plan stays
 // in the history.
@@ -103,8 +137,9 @@ func (ed *Editor) forward(ctx context.Context, id cluster.NodeID, o changeReques
 		return api.Change{}, api.Errorf(api.Unavailable, "there is no primary yet: %s", ed.role.Show().Why)
 	}
 	if err := ed.syncer.CheckReachable(ctx, id); err != nil {
-		return api.Change{}, api.Errorf(api.Unavailable, "the primary, node %s, cannot be reached (%v). Nothing was changed. "+
-			"If it will not come back, promote another node: meridian management promote NODE --reason ...", ed.o.Members.NameOf(id), err)
+		return api.Change{}, primaryLostError{api.Errorf(api.Unavailable, "the primary, node %s, cannot be reached (%v). "+
+			"Nothing was changed. If it will not come back, promote another node: meridian management promote NODE --reason ...",
+			ed.o.Members.NameOf(id), err)}
 	}
 	return ed.send(ctx, id, o)
 }

@@ -48,6 +48,12 @@ func (fa *Failures) holdFor(g *snapshot.Generation, dangers []safety.Violation) 
 	return held
 }
 
+// holdsFile reports whether the held plan is this node's service document. l may be nil.
+func (fa *Failures) holdsFile(l *snapshot.Live) bool {
+	h := fa.held.Load()
+	return h != nil && l != nil && h.Error() == l.Rejected
+}
+
 func (fa *Failures) clearHeld() { fa.held.Store(nil) }
 
 // refusedFormat is the text of plan_refused.

@@ -16,9 +16,11 @@ import (
 	"meridian/internal/backoff"
 	"meridian/internal/catalogue"
 	"meridian/internal/filewatch"
+	"meridian/node/base/problems"
 	"meridian/node/base/statefile"
 	"meridian/node/declare/plans/planstore"
 	"meridian/node/declare/plans/primary"
+	"meridian/node/declare/plans/sources"
 	"meridian/node/state/snapshot"
 )
 
@@ -27,6 +29,7 @@ type serviceFile struct {
 	o       *Options
 	history *planstore.History
 	role    *primary.Role
+	merger  *merger
 
 	known    knownFile // guarded by the load lock
 	lastRead atomic.Pointer[configs.Bundle]
@@ -81,21 +84,19 @@ func (sf *serviceFile) isDisabled() bool {
 const fileBlob = "planfile"
 
 // knownFile identifies the content that this node's service document had when the node
-// last applied it as the primary, or was promoted. The primary proposes its file only
-// if it differs from this. Comparing the file with the active plan instead would undo
-// every change that did not come from the file.
+// last applied it as the primary, or was promoted. The primary merges its file only
+// if it differs from this.
 type knownFile struct {
 	Hash string `json:"hash"`
 	Term uint64 `json:"term"` // term in which the hash was recorded
-	// Restored is set from a restore or a rollback until the file is applied. The first start after a
+	// Restored is set from a restore until the file is applied. The first start after a
 	// restore records the hash and the term. A standalone node uses the knownFile only while this is set.
 	Restored bool `json:"restored,omitempty"`
 
 	unsaved bool
 }
 
-// source returns how the plan is changed while this node is the primary. A node without a
-// service document accepts changes through the API, whatever its planSource is.
+// source returns "file" if this node applies its service document while it is the primary, and otherwise "api".
 func (sf *serviceFile) source() string {
 	if sf.o.File == "" {
 		return "api"
@@ -133,13 +134,33 @@ func (sf *serviceFile) remember(hash string, term uint64) {
 	}
 }
 
-// ignoreUntilEdited keeps the file from replacing a rollback of the plan l. The caller must hold the load lock.
-func (sf *serviceFile) ignoreUntilEdited(l *snapshot.Live) {
-	hash, _ := sf.hash() // an unusable file is likely to get its last content back
-	if hash == "" && (sf.o.Clustered || sf.known.Restored) {
+// adopt remembers this node's file without applying it, so that only later edits count. The caller must hold
+// the load lock.
+func (sf *serviceFile) adopt(term, seq uint64) {
+	if sf.source() != "file" {
 		return
 	}
-	sf.saveKnown(knownFile{Hash: cmp.Or(hash, l.Version.Hash), Term: l.Version.Term, Restored: true})
+	if b, err := sf.read(); err == nil && b.Document != nil {
+		sf.remember(b.Hash, term)
+		sf.adoptSource(b, seq)
+	}
+}
+
+func (sf *serviceFile) adoptSource(b *configs.Bundle, seq uint64) {
+	d := fileSubmission(sf.o, b)
+	if s := sf.merger.sources.List().Find(d.source.Is); s == nil || s.Hash != b.Hash {
+		d.source.Unapplied = true
+		sf.merger.record(d, seq)
+	}
+}
+
+// isMerged reports whether a standalone node's saved plan has changes that its file may lack.
+func (sf *serviceFile) isMerged(saved *snapshot.Generation) bool {
+	if s := sf.merger.sources.List().Find((&sources.Source{Node: sf.o.Node}).Is); s != nil {
+		return s.Seq <= saved.Version.Seq && s.Hash != saved.Version.Hash
+	}
+	entry, _ := sf.history.Find(saved.Version)
+	return entry.By != "" && entry.By != byFile
 }
 
 func (sf *serviceFile) saveKnown(known knownFile) {
@@ -213,43 +234,57 @@ func (sf *serviceFile) hash() (string, error) {
 	return b.Hash, nil
 }
 
-// warnings compares this node's file with a plan that it is about to write
-// as the primary. It also returns the hash of the file, which is empty if plans
-// do not come from files or the file is unusable.
-func (sf *serviceFile) warnings(plan *configs.Bundle, rollback bool) (hash string, warnings []api.Finding) {
-	if sf.source() != "file" {
-		return "", nil
+// promotionWarnings says what becomes of this node's file when the node is promoted with a plan.
+func (sf *serviceFile) promotionWarnings(plan *configs.Bundle) []api.Finding {
+	if sf.o.Source != "file" {
+		return nil
 	}
-	hash, err := sf.hash()
-	switch {
+	switch hash, err := sf.hash(); {
+	case errors.Is(err, errNoDocument):
+		return warning("plan_file_missing", "node %s has no service document, so while it is the primary, "+
+			"change the plan with: meridian plan apply FILE", sf.o.Node)
 	case err != nil:
-		warnings = warning("plan_file_missing", "node %s cannot use its service document: %s", sf.o.Node, Reason(err))
-	case hash != plan.Hash && rollback:
-		warnings = warning("plan_file_differs", "%s on node %s is not rolled back, and is ignored until it changes. "+
-			"Remove the mistake with your next edit, because that applies the whole file", sf.o.File, sf.o.Node)
+		return warning("plan_file_missing", "node %s cannot use its service document: %s", sf.o.Node, Reason(err))
 	case hash != plan.Hash:
-		warnings = warning("plan_file_differs", "%s on node %s differs from the plan: %s", sf.o.File, sf.o.Node, staleFileAdvice)
+		return warning("plan_file_differs", "%s on node %s differs from the plan: %s", sf.o.File, sf.o.Node, staleFileAdvice)
 	}
-	return hash, warnings
+	return nil
 }
 
-// staleFileAdvice explains what happens to a file of the primary that differs
-// from the plan and has not changed.
-const staleFileAdvice = "the file is ignored until it changes, and the next edit will replace the whole plan. " +
-	"Update it first with meridian plan show --out DIR. To apply it as it is, run: meridian plan apply FILE"
+// staleFileAdvice explains what happens to a file that the primary has never applied.
+const staleFileAdvice = "only what you edit in it from now on is applied. To update it, run: meridian plan pull FILE"
 
 func warning(rule, format string, args ...any) []api.Finding {
 	return []api.Finding{{Rule: rule, Severity: "warning", Text: fmt.Sprintf(format, args...)}}
 }
 
-// reportIgnored reports that this node's service document is not applied. It does so
+// reportIgnored reports that this node's service document is not applied, unless it has been. It does so
 // once per hash.
 func (sf *serviceFile) reportIgnored(hash string) {
-	if last := sf.ignored.Swap(&hash); last != nil && *last == hash {
+	if last := sf.ignored.Swap(&hash); last != nil && *last == hash || sf.wasApplied(hash) {
 		return
 	}
 	sf.o.Logger.Warn("service document ignored", "file", sf.o.File, "reason", sf.whyIgnored())
 	sf.o.Event(catalogue.PlanFileIgnored, "plan", "%s differs from the plan: %s", sf.o.File, sf.whyIgnored())
+}
+
+// wasApplied reports whether a document is the active plan, or the latest one of a source.
+func (sf *serviceFile) wasApplied(hash string) bool {
+	isIt := func(s *sources.Source) bool { return s.Hash == hash && !s.Unapplied }
+	return planHash(sf.o.Publisher.Load()) == hash || sf.merger.sources.List().Find(isIt) != nil
+}
+
+// reportProblem reports an ignored file. That is a warning if it was edited on a former primary.
+func (sf *serviceFile) reportProblem(add problems.Add) {
+	hash := sf.ignored.Load()
+	if hash == nil || sf.wasApplied(*hash) {
+		return
+	}
+	code, own := catalogue.PlanFileIgnored, sf.merger.sources.List().Find((&sources.Source{Node: sf.o.Node}).Is)
+	if own != nil && own.Hash != *hash && !sf.isDisabled() && sf.role.Primary() != sf.o.Heads.Any.ID() {
+		code = catalogue.PlanRejected
+	}
+	add(code, "plan", "%s differs from the plan: %s", sf.o.File, sf.whyIgnored())
 }
 
 func (sf *serviceFile) whyIgnored() string {
@@ -259,7 +294,8 @@ func (sf *serviceFile) whyIgnored() string {
 	case primary == sf.o.Heads.Any.ID():
 		return staleFileAdvice
 	default:
-		return "the file is ignored because node " + sf.o.Members.NameOf(primary) + " is the primary"
+		return "the file is ignored because node " + sf.o.Members.NameOf(primary) + " is the primary. " +
+			"To apply its edits, run: meridian plan apply FILE"
 	}
 }
 
@@ -274,31 +310,9 @@ func (sf *serviceFile) retrySave() {
 	}
 }
 
-// noteCommit remembers the content of this node's file after a commit, and reports
-// it if it differs from the new plan.
-func (sf *serviceFile) noteCommit(hash string, g *snapshot.Generation) {
-	switch {
-	case hash == g.Version.Hash:
-		sf.remember(hash, g.Version.Term)
-		sf.clearIgnored()
-	case hash != "" && hash == sf.known.Hash:
-		sf.reportIgnored(hash)
-	}
-}
-
 // shouldPropose reports whether this node has to commit the first plan, or check
 // whether its file changed while it was stopped. It returns true once, until proposed is reset.
 func (sf *serviceFile) shouldPropose() bool {
 	sf.role.NoteStandIn()
 	return !sf.proposed.Load() && sf.role.IsPrimary() && !sf.proposed.Swap(true)
-}
-
-// sourceWarning warns that promoting this node changes how the plan is edited.
-func (sf *serviceFile) sourceWarning() []api.Finding {
-	if sf.source() == sf.o.Source {
-		return nil
-	}
-	return warning("plan_file_missing", "node %s has no service document, so while it is the primary, "+
-		"change the plan with: meridian plan apply FILE. "+
-		"To export the active plan, run: meridian plan show --out DIR", sf.o.Node)
 }

@@ -84,8 +84,9 @@ func (fo *Follower) applyHead(ctx context.Context, h planhead.Head) error {
 		fo.file.setProposed(false) // an edited file can be checked now
 	}
 	_ = fo.o.Heads.Any.Save() // first, so that after a crash this node knows who wrote its plan
-	fo.history.Record(g, h)
+	fo.history.Record(before.GenerationOrNil(), g, h)
 	fo.activator.activate(before, g)
+	fo.file.merger.sources.Wake()
 	return nil
 }
 

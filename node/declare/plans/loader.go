@@ -66,7 +66,7 @@ func (ld *Loader) reloadOnce(ctx context.Context) (api.AnswerChanges, error) {
 		ld.reject(before, err)
 		return api.AnswerChanges{}, err
 	case ld.unchanged(before, b):
-		ld.confirmUnchanged(before)
+		ld.confirmUnchanged(before, b)
 		return api.AnswerChanges{}, nil
 	}
 	diff, err := ld.applyFile(ctx, before, b)
@@ -94,10 +94,11 @@ func (ld *Loader) applyFile(ctx context.Context, before *snapshot.Live, b *confi
 	case ld.file.isDisabled():
 	case ld.role.IsPrimary() && ld.file.unchanged(b):
 		ld.clearRejection(before)
+		if before != nil {
+			ld.file.adoptSource(b, before.Version.Seq)
+		}
 	case ld.role.IsPrimary():
-		p := proposal{bundle: b, source: ld.o.File, by: byFile, fileHash: b.Hash, whole: true}
-		result, err := ld.commits.commit(ctx, before, p)
-		return result.answers, err
+		return ld.commitFile(ctx, before, b)
 	case before == nil || before.Provisional():
 		g, err := ld.o.Compiler.Compile(b, ld.o.File, intent.PlanVersion{}, before.GenerationOrNil())
 		if err != nil {
@@ -116,6 +117,21 @@ func (ld *Loader) applyFile(ctx context.Context, before *snapshot.Live, b *confi
 	return api.AnswerChanges{}, nil
 }
 
+// commitFile merges this node's service document into the active plan, which may be nil.
+func (ld *Loader) commitFile(ctx context.Context, before *snapshot.Live, b *configs.Bundle) (_ api.AnswerChanges, err error) {
+	p := proposal{source: ld.o.File, by: byFile, whole: true}
+	if p.bundle, err = ld.commits.merger.planFor(ctx, before, fileSubmission(ld.o, b), &p); err != nil {
+		return api.AnswerChanges{}, err
+	}
+	if p.changesNothing(before) && p.document.result != nil {
+		ld.commits.settle(before, p, before.Version)
+		ld.loads.WithLabelValues("unchanged").Inc()
+		return api.AnswerChanges{}, nil
+	}
+	result, err := ld.commits.commit(ctx, before, p)
+	return result.answers, err
+}
+
 // clearRejection stops reporting a rejected or held document after the file has been
 // reverted.
 func (ld *Loader) clearRejection(before *snapshot.Live) {
@@ -126,11 +142,12 @@ func (ld *Loader) clearRejection(before *snapshot.Live) {
 }
 
 // confirmUnchanged completes the load of a document that is already the active plan.
-func (ld *Loader) confirmUnchanged(before *snapshot.Live) {
+func (ld *Loader) confirmUnchanged(before *snapshot.Live, b *configs.Bundle) {
 	ld.failures.clearHeld()
 	ld.file.clearIgnored()
 	if ld.role.IsPrimary() {
 		ld.file.remember(before.Version.Hash, before.Version.Term)
+		ld.commits.merger.record(fileSubmission(ld.o, b), before.Version.Seq)
 	}
 	ld.loads.WithLabelValues("unchanged").Inc()
 	if before.Rejected != "" {

@@ -26,8 +26,8 @@ type loadLock struct {
 	slot     chan struct{} // semaphore
 	handover chan struct{} // passes the slot to an urgent load
 	closed   chan struct{} // no load starts once it is closed
-	stopped  atomic.Int64  // number of trials that ended with errTrialStopped
 
+	stopped     atomic.Pointer[string]       // the author of the latest trial that ended with errTrialStopped
 	interrupted atomic.Pointer[interruption] // the latest trial that ended with errRetry, or nil
 
 	mu       sync.Mutex

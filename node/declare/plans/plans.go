@@ -16,6 +16,7 @@ import (
 	"meridian/node/declare/plans/planstore"
 	"meridian/node/declare/plans/plansync"
 	"meridian/node/declare/plans/primary"
+	"meridian/node/declare/plans/sources"
 )
 
 // Plans connects the components that handle plans, and runs their background tasks.
@@ -79,9 +80,13 @@ func assemble(o *Options, loads *prometheus.CounterVec) *Plans {
 	})
 
 	pl.lock = &loadLock{slot: make(chan struct{}, 1), handover: make(chan struct{}), closed: make(chan struct{})}
-	pl.file = &serviceFile{o: o, history: history, role: pl.Role}
 	pl.Ownership = &Ownership{o: o}
 	pl.Failures = &Failures{o: o, role: pl.Role}
+	merger := &merger{
+		o: o, history: history, syncer: pl.Syncer, owners: pl.Ownership, failures: pl.Failures,
+		sources: sources.New(sources.Options{State: o.State, Group: o.Group, Calls: o.RPC, Send: o.RPC.CallAlive, Primary: pl.otherPrimary}),
+	}
+	pl.file = &serviceFile{o: o, history: history, role: pl.Role, merger: merger}
 	peers := &peerCompiler{o: o, role: pl.Role}
 	checks := &checker{
 		o: o, history: history, role: pl.Role, lock: pl.lock, file: pl.file,
@@ -94,7 +99,7 @@ func assemble(o *Options, loads *prometheus.CounterVec) *Plans {
 	}
 	pl.commits = &committer{
 		o: o, history: history, role: pl.Role, lock: pl.lock, file: pl.file,
-		owners: pl.Ownership, failures: pl.Failures, peers: peers, checks: checks, activator: pl.Activator,
+		merger: merger, failures: pl.Failures, peers: peers, checks: checks, activator: pl.Activator,
 	}
 	pl.Follower = &Follower{
 		o: o, history: history, role: pl.Role, syncer: pl.Syncer, lock: pl.lock,
@@ -112,19 +117,19 @@ func assemble(o *Options, loads *prometheus.CounterVec) *Plans {
 
 	submits := &submitter{
 		o: o, role: pl.Role, syncer: pl.Syncer, lock: pl.lock, file: pl.file,
-		owners: pl.Ownership, failures: pl.Failures, checks: checks, commits: pl.commits, follower: pl.Follower,
+		merger: merger, failures: pl.Failures, checks: checks, commits: pl.commits, follower: pl.Follower,
 	}
 	pl.removals = &remover{o: o, role: pl.Role, submits: submits}
 	pl.successor = &resumer{o: o, syncer: pl.Syncer, submits: submits}
 	changes := &executor{
-		o: o, role: pl.Role, syncer: pl.Syncer, file: pl.file, owners: pl.Ownership,
+		o: o, role: pl.Role, syncer: pl.Syncer, file: pl.file, merger: merger,
 		failures: pl.Failures, submits: submits, removals: pl.removals,
 	}
 	pl.Editor = &Editor{o: o, role: pl.Role, syncer: pl.Syncer, changes: changes}
-	pl.Archive = &Archive{o: o, history: history, syncer: pl.Syncer}
+	pl.Archive = &Archive{o: o, history: history, syncer: pl.Syncer, sources: merger.sources, owners: pl.Ownership}
 	pl.Status = &Status{
 		o: o, history: history, role: pl.Role, file: pl.file,
-		failures: pl.Failures, checks: checks, loader: pl.Loader,
+		failures: pl.Failures, checks: checks, loader: pl.Loader, merger: merger,
 	}
 	pl.restorer = &restorer{o: o, history: history, changes: changes, status: pl.Status}
 
@@ -138,6 +143,15 @@ func assemble(o *Options, loads *prometheus.CounterVec) *Plans {
 	return pl
 }
 
+// otherPrimary implements sources.Options.Primary.
+func (pl *Plans) otherPrimary() (id cluster.NodeID, seq uint64) {
+	id, l := pl.Role.Primary(), pl.o.Publisher.Load()
+	if l == nil || id == pl.o.Heads.Any.ID() || pl.o.Members.Gossip()[id].State != cluster.Alive {
+		return "", 0
+	}
+	return id, l.Version.Seq
+}
+
 // Start watches the service document and its files and reloads them when they change.
 // It also starts the tasks that retry failed saves and copy or restore superseded plans.
 func (pl *Plans) Start() {
@@ -148,6 +162,7 @@ func (pl *Plans) Start() {
 		defer done()
 		return w.Close(some)
 	})
+	pl.file.merger.sources.Start()
 	if pl.Bootstrap.fileUnread {
 		_, _ = pl.Loader.Reload(pl.o.Group.Context()) // Reload reports the error itself
 	}

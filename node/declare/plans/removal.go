@@ -39,11 +39,6 @@ type remover struct {
 // safe to stop.
 const SafeQuiet = 10 * time.Minute
 
-// FileRemovalAdvice explains the last step of a removal, because a node never edits its service document.
-func FileRemovalAdvice(location string) string {
-	return "With planSource: file, you must finish the removal with: meridian location remove " + location + " --now"
-}
-
 // removalInterval is how often a location that is being removed is checked.
 const removalInterval = 10 * time.Second
 
@@ -61,7 +56,7 @@ func (rm *remover) startRemoval(ctx context.Context, l *snapshot.Live, name rout
 	if err != nil {
 		return api.Change{}, api.Errorf(api.Conflict, "location %s cannot be removed: %v", name, err)
 	}
-	if err := rm.checkUsers(ctx, l, name, t); err != nil { // with planSource: file, --now comes here too
+	if err := rm.checkUsers(ctx, l, name, t); err != nil {
 		return api.Change{}, err
 	}
 	object := intent.LocationObject(string(name))
@@ -69,10 +64,7 @@ func (rm *remover) startRemoval(ctx context.Context, l *snapshot.Live, name rout
 		{Object: object, Property: intent.DisableGateway, Text: snapshot.True, By: t.By, Reason: t.Reason, Bypass: t.Bypass},
 		{Object: object, Property: intent.Removing, Text: snapshot.True, By: t.By, Reason: t.Reason, Bypass: t.Bypass},
 	}, t)
-	if out.Deletions = deletions; rm.submits.file.source() == "file" {
-		out.Notes = append(out.Notes, fmt.Sprintf("Wait until meridian location show %s says that it is safe to stop. %s",
-			name, FileRemovalAdvice(string(name))))
-	} else if err == nil {
+	if out.Deletions = deletions; err == nil {
 		out.Notes = append(out.Notes, fmt.Sprintf("%s is disabled and will be removed from the plan once it has had "+
 			"no traffic for %s, or immediately with --now. To see what the removal waits for, run: "+
 			"meridian location show %[1]s", name, SafeQuiet))
@@ -134,12 +126,12 @@ func (rm *remover) finishRemovals(ctx context.Context) {
 	rm.nextCheck = time.Now().Add(removalInterval)
 	for t, e := range l.Outcome.Effective {
 		name := routing.LocationName(t.Object.Name())
-		requested := Removing(t, &e) && !rm.fromBackup(e.By) && l.Declares(name) && rm.submits.file.source() != "file"
+		requested := Removing(t, &e) && !rm.fromBackup(e.By) && l.Declares(name)
 		if !requested || !rm.isDue(ctx, l, name) {
 			continue
 		}
 		p, edit := proposal{source: "api", by: e.By.By, reason: e.By.Reason}, &api.PlanEdit{Remove: string(name)}
-		p.amend = func(l *snapshot.Live) (*configs.Bundle, error) { return rm.editLocation(l, edit) }
+		p.amend = func(l *snapshot.Live, _ *proposal) (*configs.Bundle, error) { return rm.editLocation(l, edit) }
 		terms := api.ChangeOptions{By: p.by, Reason: p.reason, Wait: api.WaitNone, Timeout: replica.NodeTimeout}
 		err := rm.checkUsers(ctx, l, name, api.ChangeOptions{By: p.by, Bypass: e.By.Bypass, Timeout: terms.Timeout})
 		if err == nil {

@@ -5,7 +5,6 @@ import (
 
 	"meridian/admin/api"
 	"meridian/configs"
-	"meridian/configs/plandiff"
 	"meridian/node/declare/plans/resource"
 	"meridian/node/state/snapshot"
 	"meridian/routing"
@@ -47,8 +46,8 @@ func (ed *Editor) EditResources(ctx context.Context, e api.ResourceEdit, t api.C
 func (sb *submitter) submitEdit(ctx context.Context, p proposal, o changeRequest) (api.Change, error) {
 	var edited *configs.Bundle
 	amend := p.amend
-	p.amend = func(l *snapshot.Live) (_ *configs.Bundle, err error) {
-		edited, err = amend(l)
+	p.amend = func(l *snapshot.Live, p *proposal) (_ *configs.Bundle, err error) {
+		edited, err = amend(l, p)
 		return edited, err
 	}
 	out, failure := sb.submit(ctx, p, o.Terms)
@@ -67,20 +66,6 @@ func (sb *submitter) submitEdit(ctx context.Context, p proposal, o changeRequest
 		out.Findings = append(out.Findings, d.RelativeNames(o.Resources.Changes)...)
 	}
 	return out, d.Explain(failure)
-}
-
-// endpointWarnings warns if the first endpoints of the gateway profile leave out locations.
-// This is not an error, because scripts build such a list one endpoint at a time.
-func endpointWarnings(before *snapshot.Live, next *configs.Bundle) []api.Finding {
-	if before == nil {
-		return nil
-	}
-	dropped := plandiff.Compiled{Service: before.Service, Bundle: before.Bundle}.DroppedLocations(next)
-	if len(dropped) == 0 {
-		return nil
-	}
-	return warning("locations_dropped", "profile %s uses every location only while it lists no endpoints, so this change removes %s from it. "+
-		"To add one again, run: meridian endpoint create %[1]s/%[3]s location=%[3]s", before.Service.Name, configs.Listed(dropped), dropped[0])
 }
 
 // editLocation applies a request to /v1/locations. Nodes forward these as an api.PlanEdit.

@@ -22,12 +22,13 @@ func (ld *Loader) retryHeld() {
 	h, l := ld.failures.held.Load(), ld.o.Publisher.Load()
 	awaitsNodes := h != nil && len(h.Rejections) > 0 && len(h.Dangers) == 0 // they may be upgraded
 	canPass := awaitsNodes ||
-		h.isHeldBy(catalogue.CheckDNSSECKeys, catalogue.CheckParentDS, catalogue.CheckDependencies, catalogue.CheckRefusedPlan)
+		h.isHeldBy(catalogue.CheckDNSSECKeys, catalogue.CheckParentDS, catalogue.CheckDependencies, catalogue.CheckRefusedPlan,
+			catalogue.CheckMajority)
 	if l == nil || l.Rejected == "" || !canPass || !ld.role.IsPrimary() {
 		return
 	}
 	pause := min(time.Since(h.At)/4, l.Service.DNSSEC.CheckInterval)
-	if awaitsNodes || h.isHeldBy(catalogue.CheckDependencies) {
+	if awaitsNodes || h.isHeldBy(catalogue.CheckDependencies, catalogue.CheckMajority) {
 		pause = min(time.Since(h.At)/4+time.Second, maxDependencyPause)
 	}
 	if l.Provisional() { // the name servers may be refusing queries

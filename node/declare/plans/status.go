@@ -9,12 +9,10 @@ import (
 	"meridian/cluster"
 	"meridian/internal/catalogue"
 	"meridian/node/base/members"
-	"meridian/node/base/members/rpc"
 	"meridian/node/base/planhead"
 	"meridian/node/base/problems"
 	"meridian/node/declare/plans/planstore"
 	"meridian/node/declare/plans/primary"
-	"meridian/node/state/safety"
 	"meridian/node/state/snapshot"
 )
 
@@ -27,6 +25,7 @@ type Status struct {
 	failures *Failures
 	checks   *checker
 	loader   *Loader
+	merger   *merger
 
 	confirmations sync.Map // results of compareSuperseded, by the hash of the superseded plan
 }
@@ -94,44 +93,6 @@ func (st *Status) planNodes(l *snapshot.Live) []api.PlanNode {
 	return out
 }
 
-// CompileDraft compiles a plan on this node without applying it.
-func (st *Status) CompileDraft(in api.Bundle) (*snapshot.Generation, error) {
-	b, err := st.parseDraft(in)
-	if err != nil {
-		return nil, err
-	}
-	g, err := st.o.Compiler.Compile(b, "api", st.role.NextVersion(), st.o.Publisher.Load().GenerationOrNil())
-	if err != nil {
-		return nil, api.Errorf(api.Invalid, "%v", err)
-	}
-	return g, nil
-}
-
-// CheckPlan compiles a plan on this node and on every reachable node, runs the safety
-// checks, and reports what would change. It applies nothing.
-func (st *Status) CheckPlan(ctx context.Context, in api.Bundle) (api.PlanCheck, error) {
-	b, err := st.parseDraft(in)
-	if err != nil {
-		return api.PlanCheck{}, err
-	}
-	before := st.o.Publisher.Load()
-	g, err := st.o.Compiler.Compile(b, "api", st.role.NextVersion(), before.GenerationOrNil())
-	if err != nil {
-		return api.PlanCheck{Problems: problemsOf(err)}, nil
-	}
-	v := planhead.ShowVersion(g.Version)
-	out := api.PlanCheck{Version: &v, Problems: problemsOf(g.Service.Warnings)}
-	held, _ := st.checks.check(rpc.WithSkipList(ctx), before, g, nil, true)
-	out.OK, out.Nodes = len(held.Dangers)+len(held.Rejections) == 0, held.Rejections
-	for _, d := range held.Dangers {
-		out.Rules = append(out.Rules, d.Rule+": "+d.Text)
-	}
-	if before != nil {
-		out.Answers, out.Hidden = safety.Compare(before, g), overriddenSettings(st.o, before, g)
-	}
-	return out, nil
-}
-
 // ReportProblems reports plans that are held, superseded, forked or provisional, a plan that
 // this node cannot apply, and an ignored service document.
 func (st *Status) ReportProblems(add problems.Add) {
@@ -142,9 +103,7 @@ func (st *Status) ReportProblems(add problems.Add) {
 		add(catalogue.PlanRefused, "plan", refusedFormat, r.version.Seq, r.reason+st.failures.noPlanAdvice())
 	}
 	st.o.Crashes.ReportCrash(add)
-	if hash := st.file.ignored.Load(); hash != nil && planHash(st.o.Publisher.Load()) != *hash {
-		add(catalogue.PlanFileIgnored, "plan", "%s differs from the plan: %s", st.o.File, st.file.whyIgnored())
-	}
+	st.file.reportProblem(add)
 	for _, p := range st.history.Unresolved() {
 		add(catalogue.PlanSuperseded, "plan/"+planhead.ShowVersion(p.Version()).Text, "%s%s",
 			planstore.DescribeSuperseded(p), st.compareSuperseded(p.Version()).confirmation)

@@ -17,9 +17,9 @@ import (
 	"meridian/node/declare/plans/planstore"
 	"meridian/node/declare/plans/plansync"
 	"meridian/node/declare/plans/primary"
+	"meridian/node/declare/plans/resource"
 	"meridian/node/state/safety"
 	"meridian/node/state/snapshot"
-	"meridian/routing"
 )
 
 // submitter commits a change or a promotion under the load lock, and describes the result.
@@ -29,7 +29,7 @@ type submitter struct {
 	syncer   *plansync.Syncer
 	lock     *loadLock
 	file     *serviceFile
-	owners   *Ownership
+	merger   *merger
 	failures *Failures
 	checks   *checker
 	commits  *committer
@@ -63,27 +63,26 @@ func (sb *submitter) submitLocked(ctx context.Context, p proposal, t api.ChangeO
 		Kind: "plan", Object: "plan", By: t.By, Reason: t.Reason, Node: sb.o.Node, Wait: t.Wait, DryRun: t.DryRun, Reached: true,
 	}
 	p.profiles, p.grants = t.Profiles, t.AllowedAddresses
-	if p.term != 0 { // a promotion commits the current plan again
+	if p.term != 0 { // a promotion commits the current plan again, unless it is part of an undo
 		if err := cmp.Or(sb.checkMajority(ctx, p.bypass), sb.catchUp(ctx, p.bypass, &out)); err != nil {
 			return nil, out, err
 		}
 		p.bundle = sb.o.Publisher.Load().Bundle
 		p.bypass = append(slices.Clip(p.bypass), catalogue.CheckRefusedPlan) // catchUp has warned if a plan will be superseded
-		out.Findings = append(out.Findings, sb.file.sourceWarning()...)
+		out.Findings = append(out.Findings, sb.file.promotionWarnings(p.bundle)...)
 	}
 	before := sb.o.Publisher.Load()
 	if p.amend != nil {
-		if p.bundle, err = p.amend(before); err != nil {
-			return nil, out, err
+		if p.bundle, err = p.amend(before, &p); err != nil {
+			return nil, out, commitError(err, p)
 		}
 	}
-	if p.changesNothing(before) && !sb.failures.Refused() { // other nodes may be serving the refused plan
-		out.Noop = true
+	if out.Notes = append(out.Notes, p.notes...); p.changesNothing(before) && !sb.failures.Refused() { // others may serve that plan
+		if out.Noop = true; !t.DryRun {
+			sb.commits.settle(before, p, before.Version)
+		}
 		return nil, out, nil
 	}
-	var warnings []api.Finding
-	p.fileHash, warnings = sb.file.warnings(p.bundle, p.rollback)
-	out.Findings = slices.Concat(out.Findings, warnings, endpointWarnings(before, p.bundle))
 	if t.DryRun {
 		err = sb.dryRun(ctx, before, p, &out)
 		return nil, out, err
@@ -91,7 +90,7 @@ func (sb *submitter) submitLocked(ctx context.Context, p proposal, t api.ChangeO
 	out.At, p.change = time.Now().UTC(), &out
 	result, err := sb.commits.commit(ctx, before, p)
 	if err != nil {
-		return nil, out, commitError(err, p.rollback)
+		return nil, out, commitError(err, p)
 	}
 	return result.delivery, out, nil
 }
@@ -99,29 +98,29 @@ func (sb *submitter) submitLocked(ctx context.Context, p proposal, t api.ChangeO
 // dryRun fills out with the version that a plan would get, its effect on DNS answers,
 // and the safety checks that would hold it.
 func (sb *submitter) dryRun(ctx context.Context, before *snapshot.Live, p proposal, out *api.Change) error {
-	g, err := sb.owners.compileProposal(before, p, sb.role.NextVersion())
-	if refused, ok := errors.AsType[*api.Error](err); ok {
-		return refused
-	}
+	g, err := sb.merger.owners.compileProposal(before, p, sb.role.NextVersion())
 	if err != nil {
-		return api.Errorf(api.Invalid, "%s", Reason(err))
+		return asInvalid(commitError(err, p))
 	}
 	out.Value, out.Answers = planhead.ShowVersion(g.Version).Text, safety.OnlyProfiles(safety.Compare(before, g), p.profiles)
-	sb.checks.allowUndo(&p, g)
 	for _, d := range sb.checks.runSafetyChecks(ctx, before, g, p.bypass, true) {
 		out.Notes = append(out.Notes, fmt.Sprintf("this plan would be held by %s: %s", d.Rule, d.Text))
 	}
 	return nil
 }
 
-func commitError(err error, rollback bool) error {
+func commitError(err error, p proposal) error {
 	var held *HeldPlan
 	var problems yamldoc.Problems
 	switch {
-	case errors.As(err, &held) && rollback && len(held.Dangers) > 0:
+	case errors.As(err, &held) && p.rollback && len(held.Dangers) > 0:
 		return api.Errorf(api.Conflict, "%v. To roll back anyway, add --bypass %s", held, held.Dangers[0].Rule)
 	case errors.As(err, &held):
 		return api.Errorf(api.Conflict, "%v", held)
+	case errors.As(err, &problems) && p.undoes != "":
+		d, _ := resource.Open(p.bundle) // it has errors only if it is too large
+		refusal := api.Errorf(api.Conflict, "%s cannot be undone, because later changes depend on it: %s", p.undoes, Reason(err))
+		return cmp.Or(d, &resource.Document{}).Explain(refusal)
 	case errors.As(err, &problems):
 		return api.Errorf(api.Invalid, "%s", Reason(err))
 	}
@@ -137,12 +136,16 @@ func (sb *submitter) promote(ctx context.Context, t api.ChangeOptions) (api.Chan
 		return api.Change{}, api.Errorf(api.Unavailable, "node %s cannot be promoted because it has no plan yet", sb.o.Node)
 	}
 	h, _ := sb.o.Heads.Newest()
-	term := max(l.Version.Term, h.Term, 1) + 1 // this node may have missed the first term
-	p := proposal{source: cmp.Or(h.Source, l.Source), by: t.By, reason: t.Reason, bypass: t.Bypass, term: term}
+	p := proposal{source: cmp.Or(h.Source, l.Source), by: t.By, reason: t.Reason, bypass: t.Bypass, term: sb.nextTerm(l)}
 	if sb.file.source() == "file" {
 		p.source = sb.o.File
 	}
 	return sb.submit(ctx, p, t)
+}
+
+func (sb *submitter) nextTerm(l *snapshot.Live) uint64 {
+	h, _ := sb.o.Heads.Newest()
+	return max(l.Version.Term, h.Term, 1) + 1 // this node may have missed the first term
 }
 
 // catchUpTimeout is how long a promotion tries to fetch the newest plan. It must be
@@ -188,16 +191,9 @@ func (sb *submitter) catchUp(ctx context.Context, bypass []string, out *api.Chan
 // checkMajority refuses to promote this node if it reaches at most half of three or more locations. The others
 // may still have a primary, whose changes the promotion would supersede.
 func (sb *submitter) checkMajority(ctx context.Context, bypass []string) error {
-	running := sb.checks.peers.rollCall(ctx)
-	all, reached := map[routing.LocationName]bool{}, map[routing.LocationName]bool{}
-	for _, n := range sb.o.Members.Registered() {
-		if all[n.Place] = true; running[n.ID] || n.ID == sb.o.Heads.Any.ID() {
-			reached[n.Place] = true
-		}
-	}
-	if len(all) < 3 || 2*len(reached) > len(all) || slices.Contains(bypass, catalogue.CheckMajority) {
+	reached, all := reachedLocations(sb.o, sb.checks.peers.rollCall(ctx))
+	if all < 3 || 2*reached > all || slices.Contains(bypass, catalogue.CheckMajority) {
 		return nil
 	}
-	return api.Errorf(api.Conflict, "node %s reaches only %d of %d locations, so the others may still be changing the plan. "+
-		"If they are lost, use --bypass %s and give a reason", sb.o.Node, len(reached), len(all), catalogue.CheckMajority)
+	return api.Errorf(api.Conflict, "%s", minorityText(sb.o, reached, all))
 }

@@ -10,6 +10,7 @@ import (
 
 	"meridian/cluster"
 	"meridian/internal/catalogue"
+	"meridian/node/base/planhead"
 	"meridian/node/declare/plans/canary"
 	"meridian/node/declare/plans/scope"
 	"meridian/node/state/safety"
@@ -25,11 +26,11 @@ type Canary interface {
 
 // earlierFailures returns the probes or the trial that g has failed. They hold a file until it is edited or
 // applied by a command, because it could pass in a quiet hour or during a restart. before may be nil.
-func (ck *checker) earlierFailures(before, g *snapshot.Generation) []safety.Violation {
+func (ck *checker) earlierFailures(before, g *snapshot.Generation, id string) []safety.Violation {
 	if before == nil || before.Bundle.Hash == g.Bundle.Hash {
 		return nil
 	}
-	suspect, _ := ck.history.Suspect(g.Bundle.Hash)
+	suspect, _ := ck.history.Suspect(id)
 	return suspect.Failed
 }
 
@@ -37,22 +38,21 @@ func (ck *checker) earlierFailures(before, g *snapshot.Generation) []safety.Viol
 func (ck *checker) checkProposal(ctx context.Context, before *snapshot.Live, g *snapshot.Generation, p proposal,
 ) (_ *HeldPlan, err error) {
 	active := before.GenerationOrNil()
-	if dangers := exceptBypassed(ck.earlierFailures(active, g), p.bypass); p.by == byFile && len(dangers) > 0 {
+	if dangers := exceptBypassed(ck.earlierFailures(active, g, p.suspectID()), p.bypass); p.by == byFile && len(dangers) > 0 {
 		return &HeldPlan{At: time.Now(), Version: g.Version, Dangers: dangers}, nil
 	}
 	held, running := ck.check(ctx, before, g, p.bypass, false)
 	if held.isHeldBy(catalogue.CheckProbes) {
 		isOther := func(v safety.Violation) bool { return v.Rule != catalogue.CheckProbes }
-		ck.history.SetSuspect(g.Bundle.Hash, p.whole, slices.DeleteFunc(slices.Clone(held.Dangers), isOther))
+		ck.history.SetSuspect(p.suspectID(), p.whole, slices.DeleteFunc(slices.Clone(held.Dangers), isOther))
 	}
 	if p.rollback { // it has no document to edit
 		for i := range held.Dangers {
 			held.Dangers[i].Text, _, _ = strings.Cut(held.Dangers[i].Text, allowOpeningAdvice)
 		}
 	}
-	if p.matches != "" && len(held.Dangers) > 0 && !held.isHeldBy(catalogue.CheckProtection) {
-		held.Dangers[0].Text += ". The document matches a recent plan. To return to it, run: meridian plan rollback " +
-			p.matches + " --reason WHY"
+	if p.document != nil && len(held.Dangers) > 0 && !held.isHeldBy(catalogue.CheckProtection) {
+		held.Dangers[0].Text += ck.rollbackAdvice(g)
 	}
 	if len(held.Dangers)+len(held.Rejections) > 0 {
 		return held, nil
@@ -70,6 +70,18 @@ func (ck *checker) checkProposal(ctx context.Context, before *snapshot.Live, g *
 		held.Dangers = ck.acceptDNSSEC(ctx, active, g, p.bypass)
 	}
 	return held, err
+}
+
+// rollbackAdvice returns a sentence to append if g is a recent plan, or "".
+func (ck *checker) rollbackAdvice(g *snapshot.Generation) string {
+	changes := ck.history.Changes()
+	for _, e := range slices.Backward(changes) {
+		if e.Parent.Hash == g.Bundle.Hash && changes.IsRepair(e.Parent.Seq, time.Now()) {
+			return ". The document matches a recent plan. To return to it, run: meridian plan rollback " +
+				planhead.ShowVersion(e.Parent).Text + " --reason WHY"
+		}
+	}
+	return ""
 }
 
 // acceptsFailures reports whether skipping a check means that live requests are expected to fail.
@@ -95,11 +107,11 @@ func (ck *checker) try(ctx context.Context, trial canary.Trial, before, g *snaps
 	ck.lock.update(func() { ck.lock.endTrial = end })
 	if p.by == byFile { // the file watcher is waiting for this load
 		watcher.Go(func() {
-			ck.file.awaitEdit(ctx, g.Bundle)
+			ck.file.awaitEdit(ctx, p.document.bundle)
 			end(errRetry)
 		})
 	}
-	ck.history.SetSuspect(g.Bundle.Hash, p.whole, trialFailure("the primary stopped during the trial of the plan"))
+	ck.history.SetSuspect(p.suspectID(), p.whole, trialFailure("the primary stopped during the trial of the plan"))
 	var text string
 	if ctx.Err() == nil {
 		text = trial(ctx, g)
@@ -109,12 +121,12 @@ func (ck *checker) try(ctx context.Context, trial canary.Trial, before, g *snaps
 		ck.lock.interrupted.Store(&interruption{time.Now(), before.Version})
 		err = cause
 	case errors.Is(cause, errTrialStopped):
-		ck.lock.stopped.Add(1)
+		ck.lock.stopped.Store(&p.by)
 		failed = trialFailure(cause.Error())
 	case text != "":
 		failed = trialFailure(text)
 	}
-	ck.history.SetSuspect(g.Bundle.Hash, p.whole && failed != nil, failed)
+	ck.history.SetSuspect(p.suspectID(), p.whole && failed != nil, failed)
 	return failed, err
 }
 

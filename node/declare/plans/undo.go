@@ -3,95 +3,171 @@ package plans
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"meridian/admin/api"
 	"meridian/configs"
-	"meridian/configs/plandiff"
 	"meridian/internal/catalogue"
 	"meridian/node/base/planhead"
+	"meridian/node/declare/plans/merge"
 	"meridian/node/declare/plans/planstore"
 	"meridian/node/state/snapshot"
 )
 
-// checkAccess refuses a change by which a caller could get access that outlives its credential. It also
-// refuses a rollback that would restore revoked access, or lock out whoever asks for it.
-func checkAccess(active, next *configs.Bundle, o changeRequest) error {
-	if o.Terms.Expiring && plandiff.GrantsAccess(active, next) {
-		return api.Errorf(api.NotPermitted, "the credential of %s expires, so it can only remove rules and providers "+
-			"from the access section, and only if nobody gains a role (%s). To make this change, %s",
-			o.Terms.By, strings.Join(plandiff.AccessChanges(active, next), "; "), api.UsePermanentCredential)
+// undo returns the plan without one change, and completes the proposal.
+func (mg *merger) undo(ctx context.Context, l *snapshot.Live, id string, p *proposal) (*configs.Bundle, error) {
+	changes := mg.history.Changes()
+	at := slices.IndexFunc(changes, func(e planstore.Entry) bool {
+		return planhead.IsNamed(e.Version(), strings.TrimPrefix(id, changePrefix))
+	})
+	if at < 0 {
+		return nil, api.Errorf(api.NotFound, "%q is not a change that led to the active plan; "+
+			"run meridian plan history to list them", id)
 	}
-	if o.To == "" || slices.Contains(o.Terms.Bypass, catalogue.CheckAccess) {
-		return nil
+	e := changes[at]
+	after, err := mg.syncer.Document(ctx, e)
+	if err != nil {
+		return nil, err
 	}
-	if changes := plandiff.AccessChanges(active, next); len(changes) > 0 {
-		return api.Errorf(api.Conflict, "plan %s would change who can use the admin API (%s). "+
-			"Apply its document with the present access section, or roll back with --bypass %s and a reason",
-			o.To, strings.Join(changes, "; "), catalogue.CheckAccess)
+	before, err := mg.syncer.Bundle(ctx, e.Parent)
+	if err != nil {
+		return nil, api.Errorf(api.Unavailable, "the plan from before %s is not available on any reachable node: %v", id, err)
 	}
-	return nil
+	r := merge.Merge(merge.Input{Bases: []*merge.Document{merge.DocumentOf(after.Bundle)}, Document: before, Active: l.Bundle})
+	for _, c := range slices.Concat(r.Changes, r.Conflicts()) {
+		if len(p.profiles) > 0 && !mg.owners.mayChange(l, p.profiles, c.Object) {
+			return nil, notPermitted(p.by, p.profiles, fmt.Errorf("%s also changed the objects of others", id))
+		}
+	}
+	if conflicts := r.Conflicts(); len(conflicts) > 0 {
+		return nil, api.Errorf(api.Conflict, "%s cannot be undone, because afterwards %s. Undo that first, or edit the plan",
+			changeID(e.Version()), describeDrift(changes, conflicts))
+	}
+	p.undoes, p.notes = changeID(e.Version()), []string{"this undoes the change by " + describeChange(e)}
+	p.revert(e.Seq, e.RevertsFrom == 0 && planstore.Changes{e}.IsRepair(e.Parent.Seq, time.Now()))
+	return r.Bundle()
 }
 
-// allowUndo lets a rollback to a recent plan skip the checks that protect traffic. g is the compiled proposal.
-func (ck *checker) allowUndo(p *proposal, g *snapshot.Generation) {
-	stack, _ := planstore.NewUndoStack(ck.history.Entries())
-	at := stack.Find(planstore.DocumentID(g.Bundle), time.Now())
-	recent := p.whole && at >= 0
-	if p.matches = ""; recent && !p.rollback {
-		p.matches = planhead.ShowVersion(stack[at].Version()).Text
+// rollBack returns an earlier plan, with the present objects of ExternalDNS and, for a team, of all others.
+func (mg *merger) rollBack(l *snapshot.Live, to *planstore.Plan, p *proposal) (*configs.Bundle, error) {
+	changes, external := mg.history.Changes(), externalDNSProfiles(l.Bundle, to.Bundle)
+	r := merge.Merge(merge.Input{Document: to.Bundle, Active: l.Bundle, Keep: func(c api.ObjectDiff) bool {
+		if len(p.profiles) > 0 && !mg.owners.isOwn(l, p.profiles, c.Object) && !strings.HasPrefix(c.Object, "file/") {
+			return true
+		}
+		if name, isProfile := strings.CutPrefix(c.Object, "profile/"); isProfile && external[name] {
+			latest := changes.Of(c.Object)
+			return c.Action != "changed" || len(latest) == 0 || latest[0].ByExternalDNS()
+		}
+		return strings.HasPrefix(c.Object, "endpoint/") && strings.Contains(c.Object, "/"+externalDNSEndpoint)
+	}})
+	var reverted []string
+	for _, e := range changes.After(to.Version.Seq) {
+		isReverted := func(c api.ObjectDiff) bool { return slices.Contains(e.Objects, c.Object) }
+		if e.Objects == nil && len(p.profiles) == 0 || slices.ContainsFunc(r.Changes, isReverted) {
+			reverted = append(reverted, describeChange(e))
+		}
 	}
+	if len(reverted) > 1 {
+		p.notes = []string{fmt.Sprintf("this reverts %d changes, by %s. To revert only one, use meridian plan undo",
+			len(reverted), strings.Join(firstOf(reverted, maxReverted), ", "))}
+	}
+	target, _ := mg.history.Find(to.Version)
+	p.revert(to.Version.Seq+1, target.Hash != "" && !target.Superseded && changes.IsRepair(to.Version.Seq, time.Now()))
+	return r.Bundle()
+}
+
+const (
+	maxReverted         = 50             // the changes that a rollback lists
+	externalDNSEndpoint = "external-dns" // begins the names of its endpoints
+)
+
+func externalDNSProfiles(bundles ...*configs.Bundle) map[string]bool {
+	out := map[string]bool{}
+	isExternal := func(e configs.EndpointDocument) bool { return strings.HasPrefix(e.Name, externalDNSEndpoint) }
+	for _, b := range bundles {
+		for i, d := 0, b.Decoded(); i < len(d.Profiles); i++ {
+			if slices.ContainsFunc(d.Profiles[i].Endpoints, isExternal) {
+				out[string(configs.CanonicalProfileName(d.Zone, d.Profiles[i].Name))] = true
+			}
+		}
+	}
+	return out
+}
+
+// revert marks p as reverting changes from a sequence number on. A repair skips the checks that protect traffic.
+func (p *proposal) revert(from uint64, isRepair bool) {
+	p.revertsFrom = from
 	for _, check := range catalogue.Checks() {
-		if recent && p.rollback && check.Traffic {
+		if isRepair && check.Traffic && (check.ForTeams || p.isShared()) {
 			p.bypass = append(slices.Clip(p.bypass), check.Name)
 		}
 	}
 }
 
-// isUrgent reports whether p is a valid rollback that would have to wait for another load.
+// isUrgent reports whether p is a valid undo or rollback that would have to wait for another load.
 func (sb *submitter) isUrgent(p proposal) bool {
 	if p.urgent || !p.rollback || p.by == restoredBy || len(sb.lock.slot) == 0 {
 		return p.urgent
 	}
-	_, err := p.amend(sb.o.Publisher.Load())
+	_, err := p.amend(sb.o.Publisher.Load(), &p)
 	return err == nil
+}
+
+// latestChange returns the latest change that ExternalDNS did not make, or that of a team.
+func (mg *merger) latestChange(l *snapshot.Live, profiles []string) (planstore.Entry, error) {
+	isOwn := func(object string) bool { return mg.owners.isOwn(l, profiles, object) }
+	for _, e := range slices.Backward(mg.history.Changes()) {
+		if e.ByExternalDNS() || len(profiles) > 0 && !slices.ContainsFunc(e.Objects, isOwn) {
+			continue
+		}
+		if e.RevertsFrom == 0 {
+			return e, nil
+		}
+		break // two operators who react to one alert must not undo two changes
+	}
+	return planstore.Entry{}, api.Errorf(api.Conflict, "there is no change to undo, or the latest one was itself an undo; "+
+		"name a change from meridian plan history")
 }
 
 // reactionTime is how long a rollback may still be meant for the errors that a trial has caused.
 const reactionTime = 15 * time.Minute
 
-// undoLatest stops the change that is in its trial, or else undoes the one that led to the plan l.
+// undoLatest stops the change that is in its trial, or else undoes the latest one.
 func (ex *executor) undoLatest(ctx context.Context, l *snapshot.Live, o changeRequest) (api.Change, error) {
-	stopped := ex.submits.lock.stopped.Load()
-	stack, canUndo := planstore.NewUndoStack(ex.file.history.Entries())
-	if canUndo {
-		o.To = planhead.ShowVersion(stack[len(stack)-2].Version()).Text
-		o.IfMatch = planhead.ShowVersion(l.Version).Text // a change may be in progress
-	}
-	p := ex.proposalFor(ctx, o)
-	amend := p.amend
-	p.urgent, p.amend = true, func(l *snapshot.Live) (*configs.Bundle, error) {
-		switch held, interrupted := ex.submits.failures.held.Load(), ex.submits.lock.interrupted.Load(); {
-		case ex.submits.lock.stopped.Load() != stopped:
+	lock, p := ex.submits.lock, ex.proposalFor(ctx, o)
+	stopped := lock.stopped.Load()
+	seen, _ := ex.merger.latestChange(l, o.Terms.Profiles)
+	p.urgent, p.amend = true, func(l *snapshot.Live, p *proposal) (*configs.Bundle, error) {
+		e, err := ex.merger.latestChange(l, o.Terms.Profiles)
+		advice := "To undo the change before it, run: meridian plan undo " + changeID(e.Version()) + " --reason WHY"
+		switch held, interrupted, by := ex.failures.held.Load(), lock.interrupted.Load(), lock.stopped.Load(); {
+		case by != stopped && p.isShared() && (*by == byFile || *by == p.by || err != nil):
 			return nil, errTrialStopped
-		case !canUndo: // two operators who react to one alert must not undo two changes
-			return nil, api.Errorf(api.Conflict, "there is no change to undo, or the latest one was itself an undo "+
-				"or only edited a profile of ExternalDNS; name a version from meridian plan history")
-		case held != nil && held.Version.Seq > l.Version.Seq:
-			return nil, api.Errorf(api.Conflict, "the latest change was held, so it needs no undo. "+
-				"To undo the change before it, run: meridian plan rollback %s", o.To)
-		case interrupted != nil && interrupted.active == l.Version && time.Since(interrupted.at) < reactionTime:
+		case by != stopped && p.isShared():
+			return nil, api.Errorf(api.Conflict, "nothing was undone, but a change by %s was stopped in its trial. %s",
+				api.DescribeCaller(*by), advice)
+		case err != nil:
+			return nil, err
+		case e.Seq != seen.Seq && p.term == 0:
+			return nil, api.Errorf(api.Precondition, "nothing was undone, because %s has just changed the plan", describeChange(e))
+		case p.isShared() && held != nil && held.At.After(e.At) && held.Version.Seq > e.Seq:
+			return nil, api.Errorf(api.Conflict, "the latest change was held, so it needs no undo. %s", advice)
+		case p.isShared() && interrupted != nil && interrupted.active == l.Version && time.Since(interrupted.at) < reactionTime:
 			return nil, api.Errorf(api.Conflict, "the trial of the latest change was interrupted, so it needs no undo "+
-				"unless it starts again. To undo the change before it, run: meridian plan rollback %s", o.To)
+				"unless it starts again. %s", advice)
 		}
-		return amend(l)
+		named := o
+		named.To, named.Undo = "", changeID(e.Version())
+		return ex.amend(ctx, l, named, p)
 	}
 	out, err := ex.submits.submit(ctx, p, o.Terms)
 	if errors.Is(err, errTrialStopped) {
 		out.Findings, err = warning("trial_stopped", "the latest change was stopped in its trial, and the active plan "+
-			"is unchanged. To undo an earlier change, name a version from meridian plan history"), nil
+			"is unchanged. To undo an earlier change, name it from meridian plan history"), nil
 		out.Noop = true
 	}
 	return out, err

@@ -186,7 +186,7 @@ func testSafetyChecks(t *testing.T, c *regionSet) {
 	} {
 		before := writer.seq()
 		check := must[api.PlanCheck](t)(writer.Node.Declare.Plans.Status.CheckPlan(t.Context(),
-			api.Bundle{Document: strings.Replace(threePlaces, tt.old, tt.next, 1)}))
+			api.Bundle{Document: strings.Replace(threePlaces, tt.old, tt.next, 1)}, api.ChangeOptions{}))
 		if check.OK || !slices.ContainsFunc(check.Rules, func(s string) bool { return strings.HasPrefix(s, tt.rule) }) {
 			t.Errorf("%s: check says %+v", tt.rule, check)
 		}
@@ -237,7 +237,7 @@ func testRollback(t *testing.T, c *regionSet) {
 	for _, r := range c.list {
 		var history []api.PlanEntry
 		wait(t, "the whole history at "+r.name, func() bool {
-			history = must[[]api.PlanEntry](t)(r.Node.Declare.Plans.Archive.PlanHistory(t.Context(), 100))
+			history = must[[]api.PlanEntry](t)(r.Node.Declare.Plans.Archive.PlanHistory(t.Context(), 100, nil))
 			return len(history) == int(after.Seq)
 		})
 		if !history[0].Serving || history[0].Version != after || history[0].Reason != "test" {

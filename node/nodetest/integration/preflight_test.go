@@ -42,7 +42,7 @@ apis: [{name: a, path: /, %s}]
 		"127.0.0.2 is refused": document("old.shop", `serviceUrl: "`+refusedPod.URL+`"`),
 		"the signing keys":     document("old.shop", web+`, jwt: {audience: a, issuer: "`+pod+`"}`),
 	} {
-		if got := must[api.PlanCheck](t)(s.Declare.Plans.Status.CheckPlan(t.Context(), api.Bundle{Document: text})); got.OK ||
+		if got := must[api.PlanCheck](t)(s.Declare.Plans.Status.CheckPlan(t.Context(), api.Bundle{Document: text}, api.ChangeOptions{})); got.OK ||
 			!strings.Contains(fmt.Sprint(got.Rules), want) {
 			t.Errorf("got rules %q and problems %v, want %q", got.Rules, got.Problems, want)
 		}

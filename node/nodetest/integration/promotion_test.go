@@ -242,7 +242,7 @@ func TestSupersededPlan(t *testing.T) {
 				})
 				var h []api.PlanEntry
 				wait(t, r.name+" lists both superseded plans", func() bool {
-					h = must[[]api.PlanEntry](t)(r.Declare.Plans.Archive.PlanHistory(t.Context(), 10))
+					h = must[[]api.PlanEntry](t)(r.Declare.Plans.Archive.PlanHistory(t.Context(), 10, nil))
 					return len(h) >= 4
 				})
 				if len(h) != 4 || h[0].Parent == nil || *h[0].Parent != first || h[0].Superseded ||

@@ -49,7 +49,7 @@ func TestRemovingWhatHasTraffic(t *testing.T) {
 	c.up(t, us)
 	c.awaitReachable(t)
 	wait(t, "the other node's traffic", func() bool {
-		check := must[api.PlanCheck](t)(us.Declare.Plans.Status.CheckPlan(t.Context(), api.Bundle{Document: strings.Replace(whole, page, "", 1)}))
+		check := must[api.PlanCheck](t)(us.Declare.Plans.Status.CheckPlan(t.Context(), api.Bundle{Document: strings.Replace(whole, page, "", 1)}, api.ChangeOptions{}))
 		return strings.Contains(strings.Join(check.Rules, ""), "API page, which had traffic")
 	})
 	for line, want := range map[string]string{page: "API page", shop: "name shop.gtm.test", asking: "TXT record asked.gtm.test"} {

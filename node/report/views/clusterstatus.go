@@ -191,9 +191,8 @@ func overrideProblems(l *snapshot.Live, add problems.Add) {
 		if plans.Removing(t, &e) && e.Plan != "" { // a removed location has no setting
 			add(catalogue.LocationRemoving, string(t.Object), "%s will be removed from the plan once it is disabled "+
 				"and has had no requests for %.0f minutes, as requested by %s. If a safety check then holds the removal, the "+
-				"primary logs why. To cancel the removal, enable the location. %s",
-				t.Object, plans.SafeQuiet.Minutes(), api.DescribeCaller(e.By.By),
-				plans.FileRemovalAdvice(t.Object.Name()))
+				"primary logs why. To cancel the removal, enable the location",
+				t.Object, plans.SafeQuiet.Minutes(), api.DescribeCaller(e.By.By))
 		}
 	}
 	if snapshot.Frozen(l.Outcome) {

@@ -22,6 +22,7 @@ keys:
 plan:
   # With api, the document provides only the first plan, and you change it with
   # `meridian plan apply`. With file, you change it with `helm upgrade`, Argo CD or Flux.
+  # Commands and team tokens work with both, and their changes are kept.
   # Use the same value in all regions.
   source: api
   # Text of the service document: --set-file plan.document=service.yaml

@@ -11,6 +11,7 @@ import (
 	"meridian/cluster/intent"
 	"meridian/node/base/planhead"
 	"meridian/node/base/statefile"
+	"meridian/node/declare/plans/merge"
 	"meridian/node/state/snapshot"
 )
 
@@ -64,16 +65,24 @@ type Entry struct {
 	Writer string    `json:"writer,omitempty"`
 	Bytes  int       `json:"bytes"`
 
-	DocumentID string             `json:"documentId,omitempty"` // earlier releases do not write it
 	WriterID   cluster.NodeID     `json:"writerId,omitempty"`
 	Parent     intent.PlanVersion `json:"parent,omitzero"`
 	Lineage    planhead.Spans     `json:"lineage,omitempty"`    // stored only for the most recently applied plan
 	Standalone bool               `json:"standalone,omitempty"` // written before the node joined a cluster
 	Superseded bool               `json:"superseded,omitempty"` // the newest plan does not descend from it
 	Resolved   bool               `json:"resolved,omitempty"`   // an operator has restored or dismissed it
-	Reapplied  bool               `json:"reapplied,omitempty"`  // see planhead.Head
 	RestoredAt time.Time          `json:"restoredAt,omitzero"`  // when the cluster got it from a backup
+
+	Document    string `json:"document,omitempty"`    // see planhead.Head
+	RevertsFrom uint64 `json:"revertsFrom,omitempty"` // see planhead.Head
+	// Objects lists what it changed, as package merge names it. Earlier releases do not write it.
+	Objects []string `json:"objects,omitempty"`
+	// Incomplete is true if this node has missed its parent, so that Objects includes the changes of others.
+	Incomplete bool `json:"-"`
 }
+
+// maxObjects limits Entry.Objects.
+const maxObjects = 2000
 
 func (p Entry) Version() intent.PlanVersion {
 	return intent.PlanVersion{Term: p.Term, Seq: p.Seq, Hash: p.Hash}
@@ -123,18 +132,22 @@ func (hs *History) Find(v intent.PlanVersion) (Entry, bool) {
 func (hs *History) EntryFor(h planhead.Head) Entry {
 	return Entry{
 		Term: h.Term, Seq: h.Seq, Hash: h.Hash, At: h.At, By: h.By, Reason: h.Reason, Writer: hs.o.NameOf(h.Committer()),
-		WriterID: h.Committer(), Parent: h.Parent, Standalone: !hs.o.Clustered, Reapplied: h.Reapplied,
-		RestoredAt: h.RestoredAt(),
+		WriterID: h.Committer(), Parent: h.Parent, Standalone: !hs.o.Clustered,
+		RestoredAt: h.RestoredAt(), Document: h.Document, RevertsFrom: h.RevertsFrom,
 	}
 }
 
 // Record adds a plan to the history. It is called before the plan is applied, so that a
-// node that crashes in between can still report it as superseded. The caller must hold
-// the load lock.
-func (hs *History) Record(g *snapshot.Generation, h planhead.Head) {
+// node that crashes in between can still report it as superseded. before may be nil.
+// The caller must hold the load lock.
+func (hs *History) Record(before, g *snapshot.Generation, h planhead.Head) {
 	_ = hs.Archive(g) // LastGood.Persist tries again, and reports a failure
 	entry := hs.EntryFor(h)
-	entry.Bytes, entry.Lineage, entry.DocumentID = g.Bundle.Size(), h.Lineage, DocumentID(g.Bundle)
+	entry.Bytes, entry.Lineage = g.Bundle.Size(), h.Lineage
+	if before != nil && !before.Provisional() && before.Bundle.Hash != g.Bundle.Hash {
+		changed := merge.Changed(before.Bundle, g.Bundle)
+		entry.Objects = slices.Clone(changed[:min(len(changed), maxObjects)])
+	}
 	hs.update(func(all []Entry) []Entry {
 		all = slices.DeleteFunc(all, func(p Entry) bool { return p.Version() == g.Version })
 		for i := range all {

@@ -1,50 +1,67 @@
 package planstore
 
 import (
-	"cmp"
+	"slices"
 	"strings"
 	"time"
 
 	"meridian/admin/api"
-	"meridian/configs"
+	"meridian/cluster/intent"
 )
 
-// undoWindow is how long after a plan was replaced a rollback to it is an undo.
+// undoWindow is how long after a change reverting it counts as a repair.
 const undoWindow = 24 * time.Hour
 
-// DocumentID returns the same value for documents that are the same for the purpose of an undo.
-func DocumentID(b *configs.Bundle) string { return b.HashWithoutExternalDNS() }
+// Changes lists the entries that changed the plan and were not superseded, oldest first.
+type Changes []Entry
 
-// UndoStack holds the changes that led to the active plan, oldest first, without those that were undone.
-type UndoStack []Entry
-
-// NewUndoStack replays a history. canUndo is false if the latest change by an operator is not on top of the
-// stack, because it was an undo or only edited a profile of ExternalDNS.
-func NewUndoStack(history []Entry) (s UndoStack, canUndo bool) {
-	for _, e := range history {
-		e.DocumentID = cmp.Or(e.DocumentID, e.Hash)
-		switch top, i := len(s)-1, s.Find(e.DocumentID, e.At); {
-		case e.Superseded:
-		case top >= 0 && s[top].DocumentID == e.DocumentID:
-			canUndo = canUndo && (e.Hash == s[top].Hash || strings.HasPrefix(e.Reason, api.ExternalDNSReason))
-			e.At = s[top].At
-			s[top] = e // undoing a later change must keep this edit
-		case i >= 0 && !e.Reapplied:
-			e.At = s[i].At
-			s, canUndo = append(s[:i], e), false
-		default:
-			s, canUndo = append(s, e), top >= 0
+// Changes leaves out the first plan and promotions. It gives each entry a Parent.
+func (hs *History) Changes() (out Changes) {
+	var previous intent.PlanVersion
+	for _, e := range hs.Entries() {
+		if e.Superseded {
+			continue
 		}
+		if e.Parent.Hash == "" {
+			e.Parent = previous
+		}
+		if e.Incomplete = e.Parent != previous; e.Parent.Hash != "" && e.Parent.Hash != e.Hash {
+			out = append(out, e)
+		}
+		previous = e.Version()
 	}
-	return s, canUndo
+	return out
 }
 
-// Find returns the position of a document that was recently replaced, or -1.
-func (s UndoStack) Find(documentID string, now time.Time) int {
-	for i := len(s) - 2; i >= 0 && now.Sub(s[i+1].At) < undoWindow; i-- {
-		if s[i].DocumentID == documentID {
-			return i
+// ByExternalDNS reports whether ExternalDNS has made the change.
+func (p Entry) ByExternalDNS() bool { return strings.HasPrefix(p.Reason, api.ExternalDNSReason) }
+
+// After returns the changes that followed a plan.
+func (c Changes) After(seq uint64) Changes {
+	return slices.DeleteFunc(slices.Clone(c), func(e Entry) bool { return e.Seq <= seq })
+}
+
+// IsRepair reports whether reverting the change that followed a plan is recent, and reverses no other undo.
+func (c Changes) IsRepair(plan uint64, now time.Time) bool {
+	later := c.After(plan)
+	reverses := func(e Entry) bool { return e.RevertsFrom != 0 && e.RevertsFrom <= plan }
+	return len(later) > 0 && now.Sub(later[0].At) < undoWindow && !slices.ContainsFunc(later, reverses)
+}
+
+// Of returns the changes of an object, latest first. For an endpoint or a pool member, they include the creation and
+// deletion of its parent.
+func (c Changes) Of(object string) (out []Entry) {
+	parent := object
+	if kind, name, _ := strings.Cut(object, "/"); api.ResourceKindOf(kind).Parent != "" {
+		name, _, _ = strings.Cut(name, "/")
+		parent = api.ResourceKindOf(kind).Parent + "/" + name
+	}
+	for _, name := range slices.Compact([]string{object, parent}) {
+		for _, e := range slices.Backward(c) {
+			if slices.Contains(e.Objects, name) {
+				out = append(out, e)
+			}
 		}
 	}
-	return -1
+	return out
 }

@@ -154,7 +154,7 @@ func (d *Document) isNamed(k api.ResourceKind, entry object, name string) bool {
 	switch k.Name {
 	case "location":
 		names := routing.LocationNames{}
-		names.Add(locationID(entry), own)
+		names.Add(LocationID(entry), own)
 		_, found := names.Find(name)
 		return found
 	case "profile":
@@ -168,7 +168,8 @@ func (d *Document) isNamed(k api.ResourceKind, entry object, name string) bool {
 	return strings.EqualFold(own, name)
 }
 
-func locationID(entry object) routing.LocationName {
+// LocationID returns the ID of an entry in locations.
+func LocationID(entry object) routing.LocationName {
 	return cmp.Or(routing.LocationName(text(entry, "id")), routing.ParseLocationName(text(entry, "name")))
 }
 

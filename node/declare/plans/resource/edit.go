@@ -65,7 +65,7 @@ func (d *Document) changeAll(given []api.ResourceChange) error {
 	}
 	var deleted []slot
 	for _, c := range changes {
-		if c.Kind == "endpoint" && c.Value != nil { // `endpoint create` sends no value, and starts a new list
+		if c.Kind == "endpoint" && c.Action != api.ActionDelete {
 			d.listImplicitEndpoints(c.Name)
 		}
 		s, err := d.find(c.Kind, c.Name)
@@ -84,19 +84,23 @@ func (d *Document) changeAll(given []api.ResourceChange) error {
 
 // listImplicitEndpoints writes out the endpoints that the gateway profile has while it lists
 // none, so that adding the named endpoint does not remove them. It ignores other profiles.
-// Each of these endpoints is named after the ID of its location.
 func (d *Document) listImplicitEndpoints(endpoint string) {
 	s, err := d.find("endpoint", endpoint)
 	if err != nil || s.entries != nil || d.relative(text(s.owner, "name")) != d.relative(text(d.root, "name")) {
 		return
 	}
 	locations, _ := d.root["locations"].([]any)
+	s.owner[s.kind.List] = ImplicitEndpoints(locations)
+}
+
+// ImplicitEndpoints returns the endpoints of a gateway profile that lists none. Each is named after its location.
+func ImplicitEndpoints(locations []any) (out []any) {
 	for _, entry := range locations {
 		if l := asObject(entry); text(l, "virtualNetworkType") != "Internal" {
-			s.entries = append(s.entries, object{"name": string(locationID(l)), "location": l["name"]})
+			out = append(out, object{"name": string(LocationID(l)), "location": l["name"]})
 		}
 	}
-	s.owner[s.kind.List] = s.entries
+	return out
 }
 
 // change leaves s as it was, so that it still describes a deleted resource.
@@ -216,7 +220,7 @@ func (d *Document) bundle() (*configs.Bundle, error) {
 	if err := d.storeRecordSets(); err != nil {
 		return nil, err
 	}
-	b, err := d.source.Successor(documentName, yamldoc.JoinSections(d.sections()), func(name string) ([]byte, error) {
+	b, err := d.source.Successor(DocumentName, yamldoc.JoinSections(d.sections()), func(name string) ([]byte, error) {
 		if content, found := d.files[name]; found {
 			return content, nil
 		}

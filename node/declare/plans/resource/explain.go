@@ -10,8 +10,8 @@ import (
 	"meridian/admin/api"
 )
 
-// documentName is the file name in the problems of an edited document.
-const documentName = "service.json"
+// DocumentName is the file name in the problems of an edited document.
+const DocumentName = "service.json"
 
 // Explain rewrites an error about this document for a caller who has never seen its text. It
 // removes line numbers, and replaces list positions with the names of resources. It works on
@@ -21,7 +21,7 @@ func (d *Document) Explain(err error) error {
 	if !ok {
 		return err
 	}
-	lines := regexp.MustCompile(regexp.QuoteMeta(documentName) + `:\d+:\d+: | \(line \d+ of the records\)`)
+	lines := regexp.MustCompile(regexp.QuoteMeta(DocumentName) + `:\d+:\d+: | \(line \d+ of the records\)`)
 	paths := regexp.MustCompile(`[\w.]+\[\d+\](\.\w+|\[\d+\])*`)
 	return &api.Error{Kind: e.Kind, Detail: paths.ReplaceAllStringFunc(lines.ReplaceAllString(e.Detail, ""), d.namePath)}
 }

@@ -15,9 +15,9 @@ import (
 // CheckName rejects an edit that names the resource of another owner. Check would reject the
 // result, but an edit that fails or changes nothing would reveal the resource's content.
 func CheckName(profiles []string, before *Index, resourceKind, name string) error {
-	k, claimable := map[string]kind{"api": api, "backend": backend}[resourceKind]
+	k, claimable := map[string]kind{"api": api, "backend": backend, "file": file}[resourceKind]
 	isNew := claimable && !before.has(k.named(name))
-	if strings.Contains(name, "/") || !isNew && !before.Owns(profiles, resourceKind+"/"+name) {
+	if k != file && strings.Contains(name, "/") || !isNew && !before.Owns(profiles, resourceKind+"/"+name) {
 		if resourceKind == "recordSet" {
 			return fmt.Errorf("record set %q does not belong only to the token's profiles; %s", name, recordRule)
 		}

@@ -196,6 +196,8 @@ func (x *Index) Owns(profiles []string, subject string) bool {
 		return x.owns(profiles, api.named(name))
 	case "backend", "pool":
 		return x.owns(profiles, backend.named(name))
+	case "file":
+		return x.owns(profiles, file.named(name))
 	case "recordSet":
 		return x.ownsRecordSet(profiles, name)
 	case "secret":

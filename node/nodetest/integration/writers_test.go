@@ -1,0 +1,254 @@
+package integration
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"meridian/admin/api"
+	"meridian/internal/testing/longtest"
+	"meridian/node"
+	"meridian/node/declare/plans"
+)
+
+// objectValues describes a document by one number for each object. An object that is missing has 0.
+// The objects are profile/pN, with the number as its TTL, endpoint/shared/eN and recordSet/rN:TXT.
+type objectValues map[string]int
+
+func (v objectValues) differences(other objectValues) (names []string) {
+	for _, name := range writerObjects("") {
+		if v[name] != other[name] {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// writerObjects lists the objects that a team may change, or all.
+func writerObjects(team string) (names []string) {
+	if team != "" {
+		return []string{"profile/" + team + "1", "profile/" + team + "2"}
+	}
+	for i := range 3 {
+		names = append(names, fmt.Sprint("profile/p", i), fmt.Sprint("endpoint/shared/e", i), fmt.Sprintf("recordSet/r%d:TXT", i))
+	}
+	return slices.Concat(names, writerObjects("pay"), writerObjects("shop"))
+}
+
+func (v objectValues) document(team string) string {
+	const profile = "  - {name: %s, ttl: %d, trafficRoutingMethod: Weighted, endpoints: [{name: a, target: 93.184.216.34, alwaysServe: Enabled}%s]}\n"
+	var profiles, endpoints, records string
+	for _, name := range slices.Sorted(maps.Keys(v)) {
+		switch last := name[strings.LastIndex(name, "/")+1:]; {
+		case v[name] == 0:
+		case strings.HasPrefix(name, "profile/"):
+			profiles += fmt.Sprintf(profile, last, v[name], "")
+		case strings.HasPrefix(name, "endpoint/"):
+			endpoints += fmt.Sprintf(", {name: %s, target: 93.184.217.%s, alwaysServe: Enabled, weight: %d}", last, last[1:], v[name])
+		default:
+			records += fmt.Sprintf("  %s %d TXT text\n", strings.TrimSuffix(last, ":TXT"), v[name])
+		}
+	}
+	if team != "" {
+		return "profiles:\n" + fmt.Sprintf(profile, team, 1, "") + profiles
+	}
+	return "name: contoso\nzone: gtm.test\nnameServers: [{name: ns1.example.net}, {name: ns2.example.net}]\n" +
+		"records: |\n  mail 60 TXT text\n" + records + "profiles:\n" + fmt.Sprintf(profile, "shared", 1, endpoints) + profiles
+}
+
+// documentWriter edits a file of its own, and never looks at the plan.
+type documentWriter struct {
+	name, team    string
+	applied, file objectValues
+}
+
+type writersRun struct {
+	*testing.T
+	dir     *nodeDir
+	node    *node.Node
+	random  *rand.Rand
+	value   int
+	changes map[string][2]objectValues // the plan before and after each change
+}
+
+func (r *writersRun) plans() *plans.Plans { return r.node.Declare.Plans }
+
+func (r *writersRun) active() objectValues {
+	out := objectValues{}
+	for _, object := range writerObjects("") {
+		kind, name, _ := strings.Cut(object, "/")
+		if found, err := r.plans().Editor.Resource(r.Context(), kind, name); err == nil {
+			out[object], _ = strconv.Atoi(fmt.Sprint(found.Value[map[bool]string{false: "ttl", true: "weight"}[kind == "endpoint"]]))
+		}
+	}
+	return out
+}
+
+// edit gives one of the objects a value that it has never had, or deletes it.
+func (r *writersRun) edit(v objectValues, objects []string) string {
+	name := objects[r.random.IntN(len(objects))]
+	if r.value++; r.random.IntN(4) == 0 {
+		v[name] = 0
+	} else {
+		v[name] = r.value
+	}
+	return name
+}
+
+func (r *writersRun) send(w *documentWriter, overwrite []string) (api.Change, error) {
+	if w.name == "file" && overwrite == nil {
+		r.dir.write(r.T, "service.yaml", w.file.document(""))
+		_, err := r.node.Reload(r.Context())
+		return api.Change{}, err
+	}
+	terms, b := operatorTerms(), api.Bundle{Document: w.file.document(w.team), Name: w.name, Overwrite: overwrite}
+	if w.team != "" {
+		terms.Profiles = []string{w.team, w.team + "1", w.team + "2"}
+	}
+	return r.plans().Editor.PutPlan(r.Context(), b, "", terms)
+}
+
+// apply returns the objects that the plan must have as the file does. It resolves conflicts in either direction.
+func (r *writersRun) apply(w *documentWriter, before objectValues) (want objectValues) {
+	want = maps.Clone(before)
+	var conflicts []string
+	for _, name := range w.applied.differences(w.file) {
+		if want[name] = w.file[name]; before[name] != w.applied[name] && before[name] != w.file[name] {
+			conflicts = append(conflicts, name)
+		}
+	}
+	_, err := r.send(w, nil)
+	if refusal, ok := errors.AsType[*api.Error](err); ok && refusal.Kind == api.Conflict {
+		if len(conflicts) == 0 || !strings.Contains(err.Error(), "by ") || r.active().differences(before) != nil {
+			r.Fatalf("%s: got %v, want the conflicts %v and no change", w.name, err, conflicts)
+		}
+		var overwrite []string
+		for _, name := range conflicts {
+			if r.random.IntN(2) == 0 {
+				overwrite = append(overwrite, name)
+			} else {
+				w.file[name], want[name] = before[name], before[name]
+			}
+		}
+		r.dir.write(r.T, "service.yaml", map[bool]string{true: w.file.document(""), false: r.fileText()}[w.name == "file"])
+		_, err = r.send(w, overwrite)
+	} else if i := slices.IndexFunc(conflicts, func(name string) bool { return !r.wasUndone(name) }); i >= 0 {
+		r.Fatalf("%s: got %v, want a conflict in %s", w.name, err, conflicts[i])
+	}
+	if err != nil {
+		r.Fatalf("%s: %v", w.name, err)
+	}
+	w.applied = maps.Clone(w.file)
+	return want
+}
+
+func (r *writersRun) fileText() string { return string(must[[]byte](r.T)(os.ReadFile(r.dir.path("service.yaml")))) }
+
+func (r *writersRun) history() []api.PlanEntry {
+	return must[[]api.PlanEntry](r.T)(r.plans().Archive.PlanHistory(r.Context(), 1000, nil))
+}
+
+func (r *writersRun) wasUndone(object string) bool {
+	all := r.history()
+	return all[slices.IndexFunc(all, func(e api.PlanEntry) bool { return slices.Contains(e.Objects, object) })].Reason == "undo"
+}
+
+func (r *writersRun) command(before objectValues) objectValues {
+	want := maps.Clone(before)
+	object := r.edit(want, writerObjects(""))
+	kind, name, _ := strings.Cut(object, "/")
+	c := api.ResourceChange{Action: api.ActionUpdate, Kind: kind, Name: name}
+	switch key := map[bool]string{false: "ttl", true: "weight"}[kind == "endpoint"]; {
+	case before[object] == 0:
+		return before
+	case want[object] == 0:
+		c.Action = api.ActionDelete
+	default:
+		c.Set = []api.Assignment{{Key: key, Value: want[object]}}
+	}
+	must[api.Change](r.T)(r.plans().Editor.EditResources(r.Context(), api.ResourceEdit{Changes: []api.ResourceChange{c}}, operatorTerms()))
+	return want
+}
+
+func (r *writersRun) undo(before objectValues) objectValues {
+	ids := slices.Sorted(maps.Keys(r.changes))
+	if len(ids) == 0 {
+		return before
+	}
+	id, want, terms, conflict := ids[r.random.IntN(len(ids))], maps.Clone(before), operatorTerms(), false
+	was, is := r.changes[id][0], r.changes[id][1]
+	for _, name := range was.differences(is) {
+		want[name], conflict = was[name], conflict || before[name] != is[name] && before[name] != was[name]
+	}
+	terms.Reason = "undo"
+	if _, err := r.plans().Editor.UndoChange(r.Context(), id, terms); conflict {
+		wantRefusal(r.T, "undo of "+id, err, api.Conflict, "cannot be undone")
+		return before
+	} else if err != nil {
+		r.Fatalf("undo of %s: %v", id, err)
+	}
+	return want
+}
+
+// TestWritersKeepEachOthersChanges has a node's file, a pipeline, two teams and commands change one plan. Each step
+// must change exactly the objects that it names.
+func TestWritersKeepEachOthersChanges(t *testing.T) {
+	longtest.SkipUnderRace(t)
+	t.Parallel()
+	for seed := range uint64(6) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			first := objectValues{"profile/p0": 1, "endpoint/shared/e0": 1, "recordSet/r0:TXT": 1}
+			r := &writersRun{
+				T: t, dir: newNodeDir(t, first.document("")), random: rand.New(rand.NewPCG(seed, 94)), value: 1,
+				changes: map[string][2]objectValues{},
+			}
+			r.node = r.dir.start(t, nil)
+			writers := []*documentWriter{
+				{"file", "", first, maps.Clone(first)},
+				{"git.yaml", "", first, maps.Clone(first)},
+				{"team.yaml", "pay", objectValues{}, objectValues{}},
+				{"team.yaml", "shop", objectValues{}, objectValues{}},
+			}
+			for _, w := range writers {
+				r.apply(w, first)
+			}
+			for step := range 100 {
+				r.step(step, writers[r.random.IntN(len(writers))])
+			}
+		})
+	}
+}
+
+func (r *writersRun) step(step int, w *documentWriter) {
+	before, version := r.active(), r.history()[0].Version
+	want, action := before, r.random.IntN(20)
+	switch {
+	case action == 0:
+		stop(r.T, r.node)
+		r.node = r.dir.start(r.T, nil)
+	case action < 3:
+		r.apply(w, before)
+	case action < 7:
+		want = r.command(before)
+	case action < 10:
+		want = r.undo(before)
+	default:
+		for range 1 + r.random.IntN(2) {
+			r.edit(w.file, writerObjects(w.team)[:map[bool]int{true: 9, false: 2}[w.team == ""]])
+		}
+		want = r.apply(w, before)
+	}
+	got, now := r.active(), r.history()[0].Version
+	if got.differences(want) != nil || got.differences(before) == nil && now != version {
+		r.Fatalf("step %d, action %d of %s: got plan %s with %v, want %v after %v", step, action, w.name, now.Text, got, want, before)
+	}
+	if now != version {
+		r.changes["plan-"+now.Text] = [2]objectValues{before, got}
+	}
+}
