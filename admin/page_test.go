@@ -59,8 +59,12 @@ func (p pageNode) Plan(context.Context) (api.PlanState, error) {
 	return api.PlanState{}, api.Errorf(api.Unavailable, "the archive is shut")
 }
 
-func (p pageNode) CheckPlan(context.Context, api.Bundle) (api.PlanCheck, error) {
+func (p pageNode) CheckPlan(context.Context, api.Bundle, api.ChangeOptions) (api.PlanCheck, error) {
 	return api.PlanCheck{}, nil
+}
+
+func (p pageNode) CompareDocument(context.Context, api.Bundle, api.ChangeOptions) (api.DocumentDiff, error) {
+	return api.DocumentDiff{}, nil
 }
 
 func (p pageNode) Drills(context.Context, int) (api.Drills, error) {

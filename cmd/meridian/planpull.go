@@ -28,8 +28,9 @@ func newPlanPull(a *globalFlags) *cobra.Command {
 	var result pullResult
 	cmd := &cobra.Command{Use: "pull FILE [OBJECT...]", Args: cobra.MinimumNArgs(1)}
 	cmd.Flags().BoolVar(&result.DryRun, "dry-run", false, "show the edits without changing the files")
+	document := addSourceFlag(cmd)
 	cmd.RunE = a.withClient(func(cmd *cobra.Command, args []string, c *client.Client) error {
-		sent, err := remoteplan.Read(args[0])
+		sent, err := document.read(args[0])
 		if err != nil {
 			return err
 		}

@@ -23,7 +23,7 @@ const fatalAddress = "192.0.2.66"
 func fragileNode(t *testing.T, dir, stage string, then func(*testNode)) *testNode {
 	t.Helper()
 	n := newNode(t, dir, nil)
-	fatal, err := parseBundle(api.Bundle{Name: "service.yaml", Document: document(fatalAddress)})
+	fatal, err := parseBundle(nil, api.Bundle{Name: "service.yaml", Document: document(fatalAddress)})
 	if err != nil {
 		t.Fatal(err)
 	}

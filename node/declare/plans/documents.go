@@ -106,12 +106,14 @@ func (mg *merger) merge(ctx context.Context, l *snapshot.Live, d *submission, pr
 		}
 	}
 	isOthers := func(object string) bool { return len(profiles) > 0 && !mg.owners.mayChange(l, profiles, object) }
+	bases, own := mg.bases(ctx, l, d, list), list.Find(d.source.Is)
+	isFirstEdit := own != nil && own.Unapplied && len(bases) > 0 && bases[0] == own.Document // of a file that was out of date
 	d.result = merge.Merge(merge.Input{
-		Bases: mg.bases(ctx, l, d, list), Document: d.bundle, Active: l.Bundle, Overwrite: d.overwrite,
+		Bases: bases, Document: d.bundle, Active: l.Bundle, Overwrite: d.overwrite,
 		Keep: func(c api.ObjectDiff) bool { return c.Document == "" && (listed[c.Object] || isOthers(c.Object)) },
-		Undone: func(object string) bool {
+		ByKey: func(object string) bool {
 			latest := changes.Of(object)
-			return len(latest) > 1 && latest[0].RevertsFrom != 0 && latest[1].Document == d.source.Name
+			return isFirstEdit || len(latest) > 1 && latest[0].RevertsFrom != 0 && latest[1].Document == d.source.Name
 		},
 		Covers: func(object string) bool {
 			if d.bundle.Partial {

@@ -10,7 +10,7 @@ import (
 // TestPlacedRefusals checks that another node's objection is reported at the source position of its
 // value, if it concerns one.
 func TestPlacedRefusals(t *testing.T) {
-	b, err := parseBundle(api.Bundle{Name: "mine.yaml", Document: "name: shop\nzone: gtm.example.com\nprofiles:\n  - name: shop\n    ttl: 5\n"})
+	b, err := parseBundle(nil, api.Bundle{Name: "mine.yaml", Document: "name: shop\nzone: gtm.example.com\nprofiles:\n  - name: shop\n    ttl: 5\n"})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -70,7 +70,7 @@ func TestMigrationOutlastsOtherChanges(t *testing.T) {
 		t.Fatal(err)
 	}
 	atPeer, err := configs.DecodeBundle("plan", sent)
-	if old, _ := parseBundle(api.Bundle{Document: formerDocument}); err != nil || old.DroppedKeys(atPeer) == nil {
+	if old, _ := parseBundle(nil, api.Bundle{Document: formerDocument}); err != nil || old.DroppedKeys(atPeer) == nil {
 		t.Errorf("after a promotion, another node would accept the old file (%v)", err)
 	}
 	n.Stop(t)

@@ -27,9 +27,9 @@ type proposal struct {
 
 	// amend sets these.
 	document    *submission // nil unless the author gave one
-	revertsFrom uint64    // see planhead.Head
-	undoes      string    // the ID of a change
-	notes       []string  // for the author
+	revertsFrom uint64      // see planhead.Head
+	undoes      string      // the ID of a change
+	notes       []string    // for the author
 
 	change *api.Change // if not nil, it is completed, and the plan is pushed to the other nodes
 }

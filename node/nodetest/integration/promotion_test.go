@@ -213,18 +213,21 @@ func TestSupersededPlan(t *testing.T) {
 			us, eu, jp := list[0], list[1], list[2]
 			first := us.plan(t).Version
 			c.down(t, eu, jp)
+			_, err := us.apply(t, "192.0.2.2", noWait())
+			wantRefusal(t, "a primary in the minority", err, api.Conflict, "--bypass majority")
 			for _, address := range []string{"192.0.2.2", "192.0.2.3"} {
-				if tt.source == "api" {
-					must[api.Change](t)(us.apply(t, address, noWait()))
-				} else {
+				if tt.source == "file" {
 					us.files.write(t, "service.yaml", shopPlan(address))
 				}
+				terms := noWait()
+				terms.Bypass = []string{"majority"}
+				must[api.Change](t)(us.apply(t, address, terms))
 				c.allServe(t, address)
 			}
 			lost := us.plan(t).Version
 			c.down(t, us)
 			c.up(t, eu)
-			_, err := eu.Declare.Plans.Editor.Promote(t.Context(), "eu-1", noWait())
+			_, err = eu.Declare.Plans.Editor.Promote(t.Context(), "eu-1", noWait())
 			wantRefusal(t, "one location of three", err, api.Conflict, "--bypass majority")
 			promoteWithWarning(t, eu, "eu-1", "primary_unreachable", "majority")
 			if got := serial(t, eu.Node); uint64(got) <= lost.Seq {

@@ -21,9 +21,9 @@ type Input struct {
 	Overwrite []string
 	// Keep reports whether a change must be left out.
 	Keep func(api.ObjectDiff) bool
-	// Undone reports whether the active object results from undoing a change of the same source. Its author
-	// can then correct it without a conflict, and the keys that the author has not touched stay reverted.
-	Undone func(object string) bool
+	// ByKey reports whether to merge an object key by key instead of reporting a conflict. After a change was undone,
+	// for example, its author can correct it, and the keys that the author has not touched stay reverted.
+	ByKey func(object string) bool
 	// Covers reports whether Document should have a top-level object that others have added.
 	Covers func(object string) bool
 }
@@ -265,7 +265,7 @@ func (r *Result) mergeText(name string, v versions[string]) string {
 	case slices.Contains(v.bases, v.document), r.in.Keep != nil && r.in.Keep(change):
 		text = v.active
 	case v.active == v.bases[0]:
-	case r.in.Undone != nil && r.in.Undone(name):
+	case r.in.ByKey != nil && r.in.ByKey(name):
 		text = mergeKeys(v.bases[0], v.document, v.active)
 	default:
 		text, conflict = v.active, true

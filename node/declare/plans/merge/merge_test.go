@@ -94,7 +94,7 @@ func TestMerge(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			in := Input{
 				Bases: []*Document{DocumentOf(edited(t, ""))}, Document: edited(t, tt.document), Active: edited(t, tt.others),
-				Overwrite: []string{tt.overwrite}, Undone: func(string) bool { return tt.undone },
+				Overwrite: []string{tt.overwrite}, ByKey: func(string) bool { return tt.undone },
 			}
 			r := Merge(in)
 			if got := strings.Join(names(r.Conflicts()), " "); got != tt.conflict {
