@@ -98,6 +98,7 @@ func orderRequests() []orderRequest {
 		{"GET", "/v1/plan/document?version=7", "", 404, false, ""},
 		{"GET", "/v1/plan/history", "", 200, false, ""},
 		{"GET", "/v1/plan/diff?from=41", "", 200, false, ""},
+		{"POST", "/v1/plan/compare", `{"document":"name: x"}`, 200, false, ""},
 		{"POST", "/v1/plan/check", `{"document":"name: x","name":"s.yaml","files":[{"path":"a.xml","data":"PGEvPg=="}]}`, 200, false, ""},
 		{"PUT", "/v1/plan", `{"plan":{"document":"name: x","files":[{"path":"a.xml","data":"PGEvPg=="}]}}`, 200, false, `put 7 bytes and 1 files if ""`},
 		{"PUT", "/v1/plan", `{"plan":{"document":""}}`, 422, true, ""},
@@ -323,7 +324,7 @@ func TestLargePlan(t *testing.T) {
 	ended := make(chan int, 2)
 	for range 2 {
 		go func() {
-			resp, _ := f.send(t, "PUT", "/v1/plan", `{"plan":{"document":"x"}}`)
+			resp, _ := f.send(t, "PUT", "/v1/plan", large)
 			ended <- resp.StatusCode
 		}()
 		<-under

@@ -65,14 +65,14 @@ func (r *routes) addPlan() {
 	})
 	add(r, spec{
 		method: http.MethodPost, path: "/v1/plan/check", id: "checkPlan", summary: "Validate a plan on all reachable nodes", role: api.Operator, large: true,
-		oftenSmall: true, limited: checked,
+		limited: checked,
 		detail: "Returns the plan's errors, the safety checks that would hold it, the overrides that would take precedence over its settings, and the changes to DNS answers. Nothing is applied.",
 	}, func(ctx context.Context, in *struct{ Body api.Bundle }) (api.PlanCheck, error) {
 		return plan.CheckPlan(ctx, in.Body, limitsOf(ctx))
 	})
 	add(r, spec{
 		method: http.MethodPost, path: "/v1/plan/compare", id: "compareDocument", summary: "Compare a document with the active plan",
-		role: api.Operator, large: true, oftenSmall: true, limited: checked,
+		role: api.Operator, large: true, limited: checked,
 		detail: "Returns what applying the document would change, and who has changed what outside it. Nothing is applied.",
 	}, func(ctx context.Context, in *struct{ Body api.Bundle }) (api.DocumentDiff, error) {
 		return plan.CompareDocument(ctx, in.Body, limitsOf(ctx))

@@ -2,7 +2,6 @@ package plans
 
 import (
 	"errors"
-	"path/filepath"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -50,16 +49,16 @@ func (bs *Bootstrap) Open() error {
 		err = bs.loadInitial()
 	}
 	if g := bs.initial.Generation; g != nil && !bs.o.Clustered && !g.Provisional() {
+		var d *submission
+		if b := bs.file.lastRead.Load(); b != nil && b.Hash == g.Version.Hash {
+			d = fileSubmission(bs.o, b)
+		}
 		if _, recorded := bs.history.Find(g.Version); !recorded {
 			v := g.Version
-			bs.history.Record(bs.replaced, g, planhead.Head{
-				Term: v.Term, Seq: v.Seq, Hash: v.Hash, At: g.Applied.UTC(), By: byFile,
-				Document: filepath.Base(bs.o.File),
-			})
+			h := planhead.Head{Term: v.Term, Seq: v.Seq, Hash: v.Hash, At: g.Applied.UTC(), By: byFile, Document: d.label()}
+			bs.history.Record(bs.replaced, g, h)
 		}
-		if b := bs.file.lastRead.Load(); b != nil && b.Hash == g.Version.Hash {
-			bs.file.merger.record(fileSubmission(bs.o, b), g.Version.Seq)
-		}
+		bs.file.merger.record(d, g.Version.Seq)
 	}
 	bs.replaced = nil
 	return err

@@ -110,11 +110,8 @@ func (mg *merger) merge(ctx context.Context, l *snapshot.Live, d *submission, pr
 	isFirstEdit := own != nil && own.Unapplied && len(bases) > 0 && bases[0] == own.Document // of a file that was out of date
 	d.result = merge.Merge(merge.Input{
 		Bases: bases, Document: d.bundle, Active: l.Bundle, Overwrite: d.overwrite,
-		Keep: func(c api.ObjectDiff) bool { return c.Document == "" && (listed[c.Object] || isOthers(c.Object)) },
-		ByKey: func(object string) bool {
-			latest := changes.Of(object)
-			return isFirstEdit || len(latest) > 1 && latest[0].RevertsFrom != 0 && latest[1].Document == d.source.Name
-		},
+		Keep:  func(c api.ObjectDiff) bool { return c.Document == "" && (listed[c.Object] || isOthers(c.Object)) },
+		ByKey: func(object string) bool { return isFirstEdit || d.madeLatest(changes.Of(object)) },
 		Covers: func(object string) bool {
 			if d.bundle.Partial {
 				return !listed[object] && mg.owners.index(l.Generation).Owns(profilesIn(d.source.Objects), object) && !isOthers(object)
@@ -122,6 +119,25 @@ func (mg *merger) merge(ctx context.Context, l *snapshot.Live, d *submission, pr
 			return !listed[object] && (teams == nil || !mg.owners.index(l.Generation).Owns(teams, object))
 		},
 	})
+}
+
+// madeLatest reports whether the latest of an object's changes came from a document like d, or undid one that did.
+func (d *submission) madeLatest(changes []planstore.Entry) bool {
+	if len(changes) > 1 && changes[0].RevertsFrom != 0 {
+		changes = changes[1:]
+	}
+	if len(changes) == 0 || changes[0].Incomplete || d.source.Exported != "" {
+		return false
+	}
+	return changes[0].Document == d.label()
+}
+
+// label returns planhead.Head.Document. d may be nil.
+func (d *submission) label() string {
+	if d == nil {
+		return ""
+	}
+	return headText(strings.TrimPrefix(d.source.Node+":"+d.source.Name, ":"))
 }
 
 func profilesIn(objects []string) (out []string) {

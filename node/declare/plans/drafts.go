@@ -47,7 +47,10 @@ func (st *Status) compileDraft(ctx context.Context, l *snapshot.Live, in api.Bun
 // CompileDraft compiles a plan on this node without applying it.
 func (st *Status) CompileDraft(in api.Bundle) (*snapshot.Generation, error) {
 	g, _, err := st.compileDraft(st.o.Group.Context(), st.o.Publisher.Load(), in, api.ChangeOptions{})
-	return g, asInvalid(err)
+	if err != nil {
+		return nil, api.Errorf(api.Invalid, "%v", err)
+	}
+	return g, nil
 }
 
 // asInvalid converts the problems of a document for the admin API, and returns other errors unchanged.
@@ -63,7 +66,7 @@ func asInvalid(err error) error {
 func (st *Status) CheckPlan(ctx context.Context, in api.Bundle, t api.ChangeOptions) (api.PlanCheck, error) {
 	before := st.o.Publisher.Load()
 	g, p, err := st.compileDraft(ctx, before, in, t)
-	if refusal, ok := errors.AsType[*api.Error](err); ok && refusal.Kind != api.Conflict {
+	if refusal, ok := errors.AsType[*api.Error](err); ok && (p.document == nil || refusal.Kind == api.NotPermitted) {
 		return api.PlanCheck{}, err
 	} else if err != nil {
 		return api.PlanCheck{Problems: problemsOf(err)}, nil

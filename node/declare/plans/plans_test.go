@@ -227,11 +227,21 @@ func TestPreconditionDryRunAndRollback(t *testing.T) {
 	wantError(t, err, api.NotFound, "is not in the history")
 }
 
-func TestPlanFromFileRejectsAPIChanges(t *testing.T) {
+func TestFileAndAPIShareThePlan(t *testing.T) {
 	n := startNode(t, t.TempDir(), document("192.0.2.1"), nil)
-	_, err := n.Editor.PutPlan(t.Context(), api.Bundle{Document: document("192.0.2.2")}, "", terms())
-	wantError(t, err, api.Conflict, "edit that file instead")
-	n.wantActive(t, 1, "192.0.2.1")
+	if _, err := n.Editor.PutPlan(t.Context(), api.Bundle{Document: document("192.0.2.2")}, "", terms()); err != nil {
+		t.Fatal(err)
+	}
+	n.mustLoad(t, document("192.0.2.1")+"nameServerTTL: 2h\n")
+	n.wantActive(t, 3, "192.0.2.2")
+	n.writeFile(t, document("192.0.2.3"))
+	_, err := n.Loader.Reload(t.Context())
+	wantError(t, err, api.Conflict, "endpoint/shop/a was changed by alice")
+	overwrite := api.Bundle{Document: document("192.0.2.3"), Overwrite: []string{"endpoint/shop/a"}}
+	if _, err := n.Editor.PutPlan(t.Context(), overwrite, "", terms()); err != nil || n.publisher.Load().Rejected != "" {
+		t.Errorf("got %v and the rejection %q, want neither", err, n.publisher.Load().Rejected)
+	}
+	n.wantActive(t, 4, "192.0.2.3")
 }
 
 // A secret value that the plan cannot use is tried only once, and is reported for as

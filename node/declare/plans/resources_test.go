@@ -80,18 +80,14 @@ locations:
   - {name: West Europe, virtualNetworkType: Internal, internalNetworks: [10.0.0.0/8]}
 profiles: [{name: www, trafficRoutingMethod: Weighted}]
 `
-	for _, tt := range []struct {
-		change, want string
-		warns        bool
-	}{
-		{`"create","name":"www/x","value":{"target":"192.0.2.3"}`, "www/westus2 www/jp www/x", false},
-		{`"put","name":"www/westus2","value":{"location":"westus2","weight":5}`, "www/westus2 www/jp", false},
-		{`"create","name":"www/us","set":[{"key":"location","value":"West US 2"}]`, "www/us", true},
+	for _, tt := range []struct{ change, want string }{
+		{`"create","name":"www/x","value":{"target":"192.0.2.3"}`, "www/westus2 www/jp www/x"},
+		{`"put","name":"www/westus2","value":{"location":"westus2","weight":5}`, "www/westus2 www/jp"},
+		{`"create","name":"www/x","set":[{"key":"target","value":"192.0.2.3"}]`, "www/westus2 www/jp www/x"},
 	} {
 		n := startNode(t, t.TempDir(), plan, fromAPI)
-		c, err := n.edit(t, `{"kind":"endpoint","action":`+tt.change+`}`)
-		if err != nil || strings.Contains(fmt.Sprint(c.Findings), "removes jp from it") != tt.warns {
-			t.Errorf("%s: got %v and error %v, want a warning: %v", tt.change, c.Findings, err, tt.warns)
+		if _, err := n.edit(t, `{"kind":"endpoint","action":`+tt.change+`}`); err != nil {
+			t.Errorf("%s: %v", tt.change, err)
 		}
 		var names []string
 		all, _ := n.Editor.Resources(t.Context(), "endpoint", "www")

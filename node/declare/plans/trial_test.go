@@ -128,10 +128,8 @@ func TestOnlyARollbackIsAnUndo(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
 		n := startNode(t, t.TempDir(), withAPI("stale.test"), withTrials)
 		n.put(t, "forced.test", catalogue.CheckTrial)
-		n.mustLoad(t, withAPI("c.test"))
-		n.Stop(t)
+		n.put(t, "c.test")
 		time.Sleep(2 * time.Hour)
-		n = startNode(t, n.dir, withAPI("c.test"), withTrials)
 		holdEveryPlan(n.o)
 		for _, host := range []string{"stale.test", "forced.test"} {
 			_, err := n.put(t, host)

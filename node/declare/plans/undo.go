@@ -154,7 +154,7 @@ func (ex *executor) undoLatest(ctx context.Context, l *snapshot.Live, o changeRe
 			return nil, err
 		case e.Seq != seen.Seq && p.term == 0:
 			return nil, api.Errorf(api.Precondition, "nothing was undone, because %s has just changed the plan", describeChange(e))
-		case p.isShared() && held != nil && held.At.After(e.At) && held.Version.Seq > e.Seq:
+		case p.isShared() && held != nil && !held.At.Before(e.At) && held.Version.Seq > e.Seq:
 			return nil, api.Errorf(api.Conflict, "the latest change was held, so it needs no undo. %s", advice)
 		case p.isShared() && interrupted != nil && interrupted.active == l.Version && time.Since(interrupted.at) < reactionTime:
 			return nil, api.Errorf(api.Conflict, "the trial of the latest change was interrupted, so it needs no undo "+

@@ -268,7 +268,8 @@ func TestSupersededPlan(t *testing.T) {
 			}
 			c.allServe(t, tt.want)
 			if tt.source == "api" { // us-1 misses the plan that resolved the problem
-				must[api.Change](t)(eu.apply(t, "192.0.2.4", noWait()))
+				next := api.Bundle{Document: shopPlan("192.0.2.4"), Overwrite: []string{api.OverwriteAll}}
+				must[api.Change](t)(eu.Declare.Plans.Editor.PutPlan(t.Context(), next, "", noWait()))
 			}
 			c.up(t, us)
 			for _, r := range list {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -102,10 +101,11 @@ func (r *writersRun) edit(v objectValues, objects []string) string {
 }
 
 func (r *writersRun) send(w *documentWriter, overwrite []string) (api.Change, error) {
-	if w.name == "file" && overwrite == nil {
+	if w.name == "file" {
 		r.dir.write(r.T, "service.yaml", w.file.document(""))
-		_, err := r.node.Reload(r.Context())
-		return api.Change{}, err
+		if _, err := r.node.Reload(r.Context()); overwrite == nil {
+			return api.Change{}, err
+		}
 	}
 	terms, b := operatorTerms(), api.Bundle{Document: w.file.document(w.team), Name: w.name, Overwrite: overwrite}
 	if w.team != "" {
@@ -123,6 +123,7 @@ func (r *writersRun) apply(w *documentWriter, before objectValues) (want objectV
 			conflicts = append(conflicts, name)
 		}
 	}
+	certain := slices.DeleteFunc(slices.Clone(conflicts), r.wasUndone)
 	_, err := r.send(w, nil)
 	if refusal, ok := errors.AsType[*api.Error](err); ok && refusal.Kind == api.Conflict {
 		if len(conflicts) == 0 || !strings.Contains(err.Error(), "by ") || r.active().differences(before) != nil {
@@ -136,10 +137,9 @@ func (r *writersRun) apply(w *documentWriter, before objectValues) (want objectV
 				w.file[name], want[name] = before[name], before[name]
 			}
 		}
-		r.dir.write(r.T, "service.yaml", map[bool]string{true: w.file.document(""), false: r.fileText()}[w.name == "file"])
 		_, err = r.send(w, overwrite)
-	} else if i := slices.IndexFunc(conflicts, func(name string) bool { return !r.wasUndone(name) }); i >= 0 {
-		r.Fatalf("%s: got %v, want a conflict in %s", w.name, err, conflicts[i])
+	} else if len(certain) > 0 {
+		r.Fatalf("%s: got %v, want a conflict in %v", w.name, err, certain)
 	}
 	if err != nil {
 		r.Fatalf("%s: %v", w.name, err)
@@ -148,7 +148,6 @@ func (r *writersRun) apply(w *documentWriter, before objectValues) (want objectV
 	return want
 }
 
-func (r *writersRun) fileText() string { return string(must[[]byte](r.T)(os.ReadFile(r.dir.path("service.yaml")))) }
 
 func (r *writersRun) history() []api.PlanEntry {
 	return must[[]api.PlanEntry](r.T)(r.plans().Archive.PlanHistory(r.Context(), 1000, nil))
