@@ -15,6 +15,7 @@ type PlanState struct {
 	Version     PlanVersion         `json:"version" doc:"Version that is active on this node"`
 	Source      string              `json:"planSource" enum:"file,api" doc:"With file, the primary applies the edits of its service document. This API can change the plan in both cases"`
 	File        string              `json:"file,omitempty" doc:"Path of the service document on the primary, if planSource is file"`
+	LocalFile   *NodeFile           `json:"localFile,omitempty" doc:"Service document of the node that handled the request, if its planSource is file"`
 	Writer      PlanWriter          `json:"writer"`
 	At          *time.Time          `json:"committedAt,omitempty"`
 	By          string              `json:"by,omitempty"`
@@ -26,6 +27,12 @@ type PlanState struct {
 	Nodes       List[PlanNode]      `json:"nodes" nullable:"false" doc:"Plan version of each registered node"`
 	Schedules   List[DrillSchedule] `json:"schedules" nullable:"false" doc:"Scheduled drills"`
 	Trial       string              `json:"trial,omitempty" doc:"Progress of a new plan that is being tried on live requests"`
+}
+
+// NodeFile is the service document of a node.
+type NodeFile struct {
+	Path   string `json:"path"`
+	Source string `json:"source" doc:"Source to send with that file, so that it is compared with its own earlier content"`
 }
 
 // PlanWriter is the primary, the only node that may write the plan.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -173,17 +174,27 @@ func addDocumentFlags(cmd *cobra.Command) *documentFlags {
 	return f
 }
 
-func (f *documentFlags) read(file string) (api.Bundle, error) {
+// read reads a file, and names its source. The service document of the node that c calls is a source of its own.
+func (f *documentFlags) read(ctx context.Context, c *client.Client, file string) (api.Bundle, error) {
 	b, err := remoteplan.Read(file)
+	if err != nil {
+		return b, err
+	}
+	if p, err := c.Plan(ctx); err == nil && p.LocalFile != nil {
+		given, _ := os.Stat(file)
+		if local, err := os.Stat(p.LocalFile.Path); err == nil && os.SameFile(given, local) {
+			b.Source, b.Version = p.LocalFile.Source, nil
+		}
+	}
 	b.Source, b.Overwrite = cmp.Or(f.source, b.Source), f.overwrite
-	return b, err
+	return b, nil
 }
 
 func newPlanCheck(a *globalFlags) *cobra.Command {
 	cmd := command("check FILE")
 	document := addDocumentFlags(cmd)
 	cmd.RunE = runCheck(a, func(ctx context.Context, c *client.Client, args []string) (api.PlanCheck, error) {
-		b, err := document.read(args[0])
+		b, err := document.read(ctx, c, args[0])
 		if err != nil {
 			return api.PlanCheck{}, err
 		}
@@ -199,7 +210,7 @@ func newPlanApply(a *globalFlags) *cobra.Command {
 	cmd := command("apply FILE")
 	document := addDocumentFlags(cmd)
 	apply := func(ctx context.Context, c *client.Client, args []string, t api.ChangeOptions) (api.Change, error) {
-		b, err := document.read(args[0])
+		b, err := document.read(ctx, c, args[0])
 		if err != nil {
 			return api.Change{}, err
 		}

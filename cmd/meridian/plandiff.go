@@ -23,7 +23,7 @@ func newPlanDiff(a *globalFlags) *cobra.Command {
 		return c.PlanDiff(ctx, versions[0], versions[1])
 	}, writePlanDiff)
 	file := runQuery(a, func(ctx context.Context, c *client.Client, args []string) (api.DocumentDiff, error) {
-		b, err := document.read(args[0])
+		b, err := document.read(ctx, c, args[0])
 		if err != nil {
 			return api.DocumentDiff{}, err
 		}

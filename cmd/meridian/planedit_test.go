@@ -57,8 +57,6 @@ func planServer(t *testing.T, source, file string) (address string, edited func(
 				t.Error(err)
 			}
 			switch after, err := resource.Apply(b, e); {
-			case source == "file":
-				answer = refuse(w, api.Conflict, "the plan is read from a file")
 			case err != nil:
 				answer = refuse(w, api.Invalid, err.Error())
 			default:
@@ -147,30 +145,6 @@ func TestPlanEditRefusals(t *testing.T) {
 		if code, _, errs := lineOf(append([]string{"--server", server}, strings.Fields(tt.args)...)...); code != exitRefused || !strings.Contains(errs, tt.want) {
 			t.Errorf("%s: got exit %d, %s\nwant 1 and %s", tt.args, code, errs, tt.want)
 		}
-	}
-	if document := edited(); document != "" {
-		t.Errorf("the plan was replaced by %s", document)
-	}
-}
-
-// TestPlanEditsInFile checks that if the plan is read from a file, the error shows
-// which lines to change.
-func TestPlanEditsInFile(t *testing.T) {
-	file := write(t, t.TempDir(), "service.yaml", editedPlan)
-	server, edited := planServer(t, "file", file)
-	for _, tt := range []struct{ args, want string }{
-		{"endpoint set shop/us weight=5", file + ":13\n- {name: us, target: 192.0.2.10}\n+ {name: us, target: 192.0.2.10, weight: 5}\n"},
-		{"endpoint create shop/asia target=192.0.2.12", file + ":13\n+ {name: asia, target: 192.0.2.12}\n"},
-		{"profile delete all", file + ":16\n- {name: all,"},
-	} {
-		if code, _, errs := lineOf(append([]string{"--server", server}, strings.Fields(tt.args)...)...); code != exitRefused || !strings.Contains(errs, tt.want) {
-			t.Errorf("%s: got exit %d\n%s\nwant 1 and\n%s", tt.args, code, errs, tt.want)
-		}
-	}
-	write(t, strings.TrimSuffix(file, "/service.yaml"), "service.yaml", strings.Replace(editedPlan, "192.0.2.10", "192.0.2.99", 1))
-	want := file + " on node westus2-1\n- {name: us,"
-	if _, _, errs := lineOf("--server", server, "endpoint", "set", "shop/us", "weight=5"); !strings.Contains(strings.ReplaceAll(errs, `"`, ""), want) {
-		t.Errorf("another machine's file: got\n%s\nwant %s", errs, want)
 	}
 	if document := edited(); document != "" {
 		t.Errorf("the plan was replaced by %s", document)

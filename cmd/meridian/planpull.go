@@ -30,7 +30,7 @@ func newPlanPull(a *globalFlags) *cobra.Command {
 	cmd.Flags().BoolVar(&result.DryRun, "dry-run", false, "show the edits without changing the files")
 	document := addSourceFlag(cmd)
 	cmd.RunE = a.withClient(func(cmd *cobra.Command, args []string, c *client.Client) error {
-		sent, err := document.read(args[0])
+		sent, err := document.read(cmd.Context(), c, args[0])
 		if err != nil {
 			return err
 		}

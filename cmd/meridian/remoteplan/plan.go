@@ -3,6 +3,7 @@ package remoteplan
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -57,15 +58,20 @@ func Read(file string) (api.Bundle, error) {
 	}
 	out := api.Bundle{Name: "service.json", Document: string(b.AsSubmitted()), Source: filepath.Base(file)}
 	if data, err := os.ReadFile(versionFile(file)); err == nil {
-		if err := json.Unmarshal(data, &out.Version); err != nil {
+		var m exportMark
+		if err := json.Unmarshal(data, &m); err != nil {
 			return out, fmt.Errorf("reading %s: %w", versionFile(file), err)
 		}
+		out.Source, out.Version = m.Source, m.Version
 	}
 	for _, f := range b.Files {
 		out.Files = append(out.Files, api.File{Path: f.Name, Data: f.Data})
 	}
 	if !b.HasIncludes() && utf8.Valid(text) { // JSON can carry only UTF-8
 		out.Name, out.Document = filepath.Base(file), string(text)
+	}
+	if out.Source == out.Name {
+		out.Source = ""
 	}
 	return out, nil
 }
@@ -75,9 +81,15 @@ func versionFile(document string) string {
 	return filepath.Join(filepath.Dir(document), "."+filepath.Base(document)+".version")
 }
 
+// exportMark is the content of a versionFile. Each export is a source of its own.
+type exportMark struct {
+	Source  string           `json:"source"`
+	Version *api.PlanVersion `json:"version"`
+}
+
 // MarkExported records from which plan a document was exported, so that applying it changes only what was edited.
 func MarkExported(document string, v *api.PlanVersion) error {
-	data, _ := json.Marshal(v) // it has only numbers and strings
+	data, _ := json.Marshal(exportMark{"export-" + rand.Text(), v}) // it has only numbers and strings
 	return os.WriteFile(versionFile(document), data, 0o644)
 }
 

@@ -57,7 +57,7 @@ type Head struct {
 	Resolved Spans              `json:"resolved,omitempty"` // superseded plans that were restored or dismissed
 	Restored *Restoration       `json:"restored,omitempty"` // set if Writer has the plan from a backup
 
-	// Document is the name of the document that was applied, if there was one. It is NODE:NAME for a node's file.
+	// Document identifies the source of the document that was applied, if there was one.
 	Document string `json:"document,omitempty"`
 	// RevertsFrom is the sequence number of the first change that an undo or a rollback has reverted, or 0.
 	RevertsFrom uint64 `json:"revertsFrom,omitempty"`

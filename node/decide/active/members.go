@@ -51,7 +51,7 @@ func (s *Service) expectedNodes() int {
 		byFamily[address.Addr().BitLen()]++
 		namesSelf = namesSelf || err != nil || self.HasAddress(address.Addr())
 	}
-	named := max(byFamily[0], byFamily[32], byFamily[128])
+	named := byFamily[0] + max(byFamily[32], byFamily[128])
 	if namesSelf {
 		return named
 	}

@@ -77,6 +77,14 @@ func (ow *Ownership) mayChange(l *snapshot.Live, profiles []string, object strin
 	return scope.CheckName(profiles, ow.index(l.Generation), kind, name) == nil
 }
 
+// mayList is like mayChange, and also covers the host names that an administrator has given to the profiles.
+func (ow *Ownership) mayList(l *snapshot.Live, profiles []string, object string) bool {
+	isOwn := func(h configs.HostnameDocument) bool {
+		return strings.EqualFold("hostname/"+strings.TrimSuffix(h.Name, "."), object) && ow.Owns(profiles, "profile/"+h.Profile)
+	}
+	return ow.mayChange(l, profiles, object) || slices.ContainsFunc(l.Bundle.Decoded().Hostnames, isOwn)
+}
+
 // ProfileName implements admin.Ownership.
 func (ow *Ownership) ProfileName(text string) string {
 	if l := ow.o.Publisher.Load(); l != nil {

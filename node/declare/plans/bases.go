@@ -16,14 +16,10 @@ const maxPastPlans, maxPastBytes = 200, 32 << 20
 // bases returns merge.Input.Bases for a document.
 func (mg *merger) bases(ctx context.Context, l *snapshot.Live, d *submission, list *sources.List) []*merge.Document {
 	own := list.Find(d.source.Is)
-	if d.source.Exported != "" && (own == nil || own.Exported != d.source.Exported) {
+	if d.source.Exported && (own == nil || d.source.Name == "") {
 		if b, err := mg.syncer.Bundle(ctx, d.exported); err == nil {
 			return []*merge.Document{merge.DocumentOf(b)}
 		}
-		own = nil
-	}
-	if own == nil && d.source.Node == "" && !d.bundle.Partial { // it may be a copy of the primary's file
-		own = list.Find(func(s *sources.Source) bool { return s.Node != "" && !s.Unapplied && s.Name == d.source.Name })
 	}
 	switch {
 	case own != nil && own.Seq > l.Version.Seq && !d.bundle.Partial: // this node has lost the plans since
@@ -71,8 +67,8 @@ func (mg *merger) guessBases(l *snapshot.Live, d *submission, list *sources.List
 // reach back to the first plan.
 func (mg *merger) pastPlans(l *snapshot.Live) (out []*merge.Document, complete bool) {
 	out, size := []*merge.Document{merge.DocumentOf(l.Bundle)}, 0
-	for _, e := range slices.Backward(mg.history.Changes()) {
-		if e.ByExternalDNS() {
+	for i, e := range slices.Backward(mg.history.Changes()) {
+		if e.ByExternalDNS() && i > 0 { // the first plan shows what has been added since
 			continue
 		}
 		parent, err := mg.history.Read(e.Parent)

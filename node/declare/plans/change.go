@@ -132,6 +132,9 @@ func (ex *executor) amend(ctx context.Context, l *snapshot.Live, o changeRequest
 	if err != nil {
 		return nil, err
 	}
+	if o.Promote && b.Hash == l.Bundle.Hash {
+		return nil, api.Errorf(api.Conflict, "there is nothing to revert")
+	}
 	if o.Promote {
 		p.notes = append(p.notes, "this also makes node "+ex.o.Node+" the primary, because the present one cannot be reached")
 	}
@@ -191,13 +194,14 @@ func (ex *executor) requestedBundle(ctx context.Context, l *snapshot.Live, o cha
 // document returns the document of a request. A copy of this node's file stands for that file, so that
 // an operator can apply it with --bypass or --overwrite.
 func (ex *executor) document(l *snapshot.Live, o changeRequest) (*submission, error) {
-	in := *o.Bundle
-	if o.IfMatch != "" && in.Name+in.Source == "" { // a program has read the plan and changed it
-		in.Version = new(planhead.ShowVersion(l.Version))
+	d, err := ex.merger.parse(l, *o.Bundle, o.Terms)
+	if err != nil {
+		return nil, err
 	}
-	d, err := ex.merger.parse(l, in, o.Terms)
-	if err != nil || d.bundle.Partial || ex.file.source() != "file" {
-		return d, err
+	// The command line of release 0.6.0 sends a version that it has not read, but always a name.
+	if d.knowsPlan = o.IfMatch != "" && o.Bundle.Name == "" && !d.bundle.Partial; d.bundle.Partial || ex.file.source() != "file" ||
+		d.source.Node != "" {
+		return d, nil
 	}
 	isNew := ex.merger.sources.List().Find(d.source.Is) == nil
 	if hash, _ := ex.file.hash(); hash != "" && hash == d.bundle.Hash && (isNew || l.Rejected != "") {

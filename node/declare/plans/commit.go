@@ -66,7 +66,7 @@ func (cm *committer) commit(ctx context.Context, before *snapshot.Live, p propos
 	}
 	if len(held.Dangers)+len(held.Rejections) > 0 {
 		// A refused rollback leaves nothing to correct, and a command must not hide that the file is held.
-		if p.isShared() && !p.rollback && (p.isFile() || !cm.failures.holdsFile(before)) {
+		if p.isShared() && !p.rollback && (p.isFile(cm.o) || !cm.failures.holdsFile(before)) {
 			cm.failures.hold(held)
 		}
 		return out, held
@@ -122,11 +122,11 @@ func (cm *committer) applyCommitted(before *snapshot.Live, g *snapshot.Generatio
 // settle notes that the active plan, whose version is v, has all the changes of p. before may be nil.
 func (cm *committer) settle(before *snapshot.Live, p proposal, v intent.PlanVersion) {
 	cm.merger.record(p.document, v.Seq)
-	endsRejection := p.isFile() || p.term != 0
+	endsRejection := p.isFile(cm.o) || p.term != 0
 	if endsRejection || p.isShared() && !cm.failures.holdsFile(before) {
 		cm.failures.clearHeld()
 	}
-	if p.isFile() {
+	if p.isFile(cm.o) {
 		cm.file.remember(p.document.bundle.Hash, v.Term)
 		cm.file.clearIgnored()
 	}

@@ -16,7 +16,6 @@ import (
 	"meridian/node/declare/plans/merge"
 	"meridian/node/declare/plans/planstore"
 	"meridian/node/declare/plans/plansync"
-	"meridian/node/declare/plans/scope"
 	"meridian/node/declare/plans/sources"
 	"meridian/node/state/snapshot"
 )
@@ -34,22 +33,21 @@ type merger struct {
 // submission is a service document or a team's file that is about to be merged.
 type submission struct {
 	bundle    *configs.Bundle
-	source    sources.Source
+	name      string         // of its file, for messages
+	source    sources.Source // without a name, it is not remembered
 	overwrite []string
 	exported  intent.PlanVersion // the plan that it was exported from, or zero
+	knowsPlan bool               // its author has read the active plan, so there are no conflicts
 	result    *merge.Result      // nil if it replaces the plan
 }
 
 func newSubmission(b *configs.Bundle, name, node string) *submission {
-	d := &submission{bundle: b, source: sources.Source{Name: name, Node: node, Hash: b.Hash, Document: merge.DocumentOf(b)}}
+	d := &submission{bundle: b, name: name, source: sources.Source{Name: name, Node: node, Hash: b.Hash, Document: merge.DocumentOf(b)}}
 	if b.Partial {
-		d.source.Objects = slices.DeleteFunc(d.source.Document.Objects(), isHostname)
+		d.source.Objects = d.source.Document.Objects()
 	}
 	return d
 }
-
-// isHostname reports whether an object is one that a team may list although it does not own it.
-func isHostname(object string) bool { return strings.HasPrefix(object, "hostname/") }
 
 // fileSubmission returns the document of this node's file.
 func fileSubmission(o *Options, b *configs.Bundle) *submission {
@@ -66,27 +64,37 @@ func (mg *merger) parse(l *snapshot.Live, in api.Bundle, t api.ChangeOptions) (*
 		return nil, b.Err()
 	}
 	d := newSubmission(b, cmp.Or(in.Source, in.Name, defaultDocumentName), "")
-	if v := in.Version; v != nil && !b.Partial {
-		d.source.Exported, d.exported = v.Text, versionOf(v)
+	if node, isFile := strings.CutPrefix(in.Source, sources.NodePrefix); isFile && !b.Partial {
+		d = newSubmission(b, cmp.Or(in.Name, defaultDocumentName), node)
+	} else if v := in.Version; v != nil && !b.Partial {
+		d.name, d.exported = cmp.Or(in.Name, d.name), versionOf(v)
+		d.source.Name, d.source.Exported = in.Source, true
 	}
 	if d.overwrite = in.Overwrite; b.Partial && len(d.source.Objects) == 0 {
 		return nil, api.Errorf(api.Invalid, "%s lists no services or other objects; to delete one, use a command such as "+
-			"meridian profile delete", d.source.Name)
+			"meridian profile delete", d.name)
 	}
 	if len(t.Profiles) == 0 {
 		return d, nil
 	}
-	if !b.Partial {
-		return nil, notPermitted(t.By, t.Profiles, errors.New("it can apply only a file with lists such as services, "+
-			"profiles, apis and backends, and not a whole service document"))
-	}
-	for _, object := range d.source.Objects {
-		kind, name, _ := strings.Cut(object, "/")
-		if err := scope.CheckName(t.Profiles, mg.owners.index(l.Generation), kind, name); err != nil {
-			return nil, notPermitted(t.By, t.Profiles, err)
-		}
+	if err := mg.checkTeam(l, d, t.Profiles); err != nil {
+		return nil, notPermitted(t.By, t.Profiles, err)
 	}
 	return d, nil
+}
+
+// checkTeam rejects a document that names the objects of others, because comparing them would reveal them.
+func (mg *merger) checkTeam(l *snapshot.Live, d *submission, profiles []string) error {
+	if !d.bundle.Partial {
+		return errors.New("it can apply only a file with lists such as services, profiles, apis and backends, " +
+			"and not a whole service document")
+	}
+	for _, object := range slices.Concat(d.source.Objects, d.overwrite) {
+		if object != api.OverwriteAll && !mg.owners.mayList(l, profiles, object) {
+			return fmt.Errorf("%s does not belong only to the token's profiles", object)
+		}
+	}
+	return nil
 }
 
 // merge sets d.result, unless there is no plan to keep anything of. profiles limits the author.
@@ -96,8 +104,26 @@ func (mg *merger) merge(ctx context.Context, l *snapshot.Live, d *submission, pr
 		return
 	}
 	list, changes := mg.sources.List(), mg.history.Changes()
-	listed, teams := map[string]bool{}, []string(nil) // by the other files of teams
-	for _, s := range list.Sources {
+	in := merge.Input{Bases: mg.bases(ctx, l, d, list), Document: d.bundle, Active: l.Bundle, Overwrite: d.overwrite}
+	own := list.Find(d.source.Is)
+	in.ByKey = own != nil && own.Unapplied && len(in.Bases) > 0 && in.Bases[0] == own.Document // it was out of date
+	listed := mg.limitToScope(l, d, profiles, &in)
+	if d.knowsPlan {
+		in.Bases = slices.Insert(in.Bases, 0, merge.DocumentOf(l.Bundle))
+	} else if own == nil && slices.ContainsFunc(d.source.Objects, listed) { // two files must not replace each other's objects
+		in.Bases = slices.Insert(in.Bases, 0, &merge.Document{})
+	}
+	d.followUndos(list, changes, &in)
+	d.result = merge.Merge(in)
+	d.refusePartialRedo(changes)
+	d.result.Hide(func(object string) bool { return len(profiles) > 0 && !mg.owners.mayList(l, profiles, object) })
+}
+
+// limitToScope keeps a merge away from the objects of teams with files of their own, and a team's merge from all
+// others. It returns whether another team's file lists an object.
+func (mg *merger) limitToScope(l *snapshot.Live, d *submission, profiles []string, in *merge.Input) func(string) bool {
+	listed, teams := map[string]bool{}, []string(nil)
+	for _, s := range mg.sources.List().Sources {
 		if !s.Is(&d.source) && !s.IsPartOf(&d.source) {
 			for _, object := range s.Objects {
 				listed[object] = true
@@ -105,31 +131,16 @@ func (mg *merger) merge(ctx context.Context, l *snapshot.Live, d *submission, pr
 			teams = append(teams, profilesIn(s.Objects)...)
 		}
 	}
+	own := profilesIn(d.source.Objects)
 	isOthers := func(object string) bool { return len(profiles) > 0 && !mg.owners.mayChange(l, profiles, object) }
-	bases, own := mg.bases(ctx, l, d, list), list.Find(d.source.Is)
-	isFirstEdit := own != nil && own.Unapplied && len(bases) > 0 && bases[0] == own.Document // of a file that was out of date
-	d.result = merge.Merge(merge.Input{
-		Bases: bases, Document: d.bundle, Active: l.Bundle, Overwrite: d.overwrite,
-		Keep:  func(c api.ObjectDiff) bool { return c.Document == "" && (listed[c.Object] || isOthers(c.Object)) },
-		ByKey: func(object string) bool { return isFirstEdit || d.madeLatest(changes.Of(object)) },
-		Covers: func(object string) bool {
-			if d.bundle.Partial {
-				return !listed[object] && mg.owners.index(l.Generation).Owns(profilesIn(d.source.Objects), object) && !isOthers(object)
-			}
-			return !listed[object] && (teams == nil || !mg.owners.index(l.Generation).Owns(teams, object))
-		},
-	})
-}
-
-// madeLatest reports whether the latest of an object's changes came from a document like d, or undid one that did.
-func (d *submission) madeLatest(changes []planstore.Entry) bool {
-	if len(changes) > 1 && changes[0].RevertsFrom != 0 {
-		changes = changes[1:]
+	in.Keep = func(c api.ObjectDiff) bool { return c.Document == "" && (listed[c.Object] || isOthers(c.Object)) }
+	in.Covers = func(object string) bool {
+		if d.bundle.Partial {
+			return !listed[object] && mg.owners.index(l.Generation).Owns(own, object) && !isOthers(object)
+		}
+		return !listed[object] && (teams == nil || !mg.owners.index(l.Generation).Owns(teams, object))
 	}
-	if len(changes) == 0 || changes[0].Incomplete || d.source.Exported != "" {
-		return false
-	}
-	return changes[0].Document == d.label()
+	return func(object string) bool { return listed[object] }
 }
 
 // label returns planhead.Head.Document. d may be nil.
@@ -137,7 +148,7 @@ func (d *submission) label() string {
 	if d == nil {
 		return ""
 	}
-	return headText(strings.TrimPrefix(d.source.Node+":"+d.source.Name, ":"))
+	return headText(d.source.Label())
 }
 
 func profilesIn(objects []string) (out []string) {
@@ -158,16 +169,16 @@ func (mg *merger) planFor(ctx context.Context, l *snapshot.Live, d *submission, 
 	changes := mg.history.Changes()
 	if conflicts := d.result.Conflicts(); len(conflicts) > 0 {
 		var objects []string
-		for _, c := range conflicts[:min(len(conflicts), maxDescribed)] {
+		for _, c := range conflicts[:min(len(conflicts), maxListed)] {
 			objects = append(objects, c.Object)
 		}
 		return nil, api.Errorf(api.Conflict, "nothing was changed, because %s conflicts with changes made outside it: %s. "+
-			"To keep those changes, run: meridian plan pull %[1]s %[3]s. To replace them, run: meridian plan apply %[1]s --overwrite=%[4]s",
-			d.source.Name, describeDrift(changes, conflicts), strings.Join(objects, " "), strings.Join(objects, ","))
+			"To keep those changes, run: meridian plan pull FILE %s. To replace them, run: meridian plan apply FILE --overwrite=%s",
+			d.name, describeDrift(changes, conflicts), strings.Join(objects, " "), strings.Join(objects, ","))
 	}
 	if drift := d.result.Drift; len(drift) > 0 {
-		p.notes = []string{fmt.Sprintf("kept what was changed outside %s: %s. For details, run: meridian plan diff %[1]s",
-			d.source.Name, describeDrift(changes, drift))}
+		p.notes = []string{fmt.Sprintf("kept what was changed outside %s: %s. For details, run: meridian plan diff FILE",
+			d.name, describeDrift(changes, drift))}
 	}
 	return d.result.Bundle()
 }
@@ -178,6 +189,9 @@ func describeDrift(changes planstore.Changes, drift []api.ObjectDiff) string {
 	for i, d := range drift[:min(len(drift), maxDescribed)] {
 		texts[i] = d.Object + " was " + d.Action
 		if latest := changes.Of(d.Object); len(latest) > 0 && !latest[0].Incomplete {
+			if latest[0].RevertsFrom != 0 {
+				texts[i] = d.Object + " was reverted"
+			}
 			texts[i] += " by " + describeChange(latest[0])
 		}
 	}
@@ -198,7 +212,7 @@ func changeID(v intent.PlanVersion) string { return changePrefix + planhead.Show
 
 // record remembers a document whose changes are all in the plan with the given sequence number. d may be nil.
 func (mg *merger) record(d *submission, seq uint64) {
-	if d != nil && d.bundle.Document != nil {
+	if d != nil && d.bundle.Document != nil && d.source.Name != "" {
 		s := d.source
 		s.Seq = seq
 		mg.sources.Record(&s)

@@ -21,10 +21,13 @@ func (st *Status) draft(ctx context.Context, l *snapshot.Live, in api.Bundle, t 
 	if err != nil {
 		return nil, err
 	}
-	isIt := func(s *sources.Source) bool { return s.Node != "" && s.Hash == d.source.Hash && !s.Unapplied }
+	// A copy of the primary's file is previewed as if it were saved there, unless it is applied in its own right.
 	list := st.merger.sources.List()
-	if file, own := list.Find(isIt), list.Find(d.source.Is); file != nil && st.file.primarySource() == "file" &&
-		(own == nil || own.Seq < file.Seq) {
+	own, file := list.Find(d.source.Is), list.Find(func(s *sources.Source) bool {
+		return s.Node == st.o.Members.NameOf(st.role.Primary()) && (s.Hash == d.source.Hash || s.Name == d.source.Name)
+	})
+	isCopy := file != nil && d.source.Node == "" && !d.bundle.Partial && st.file.primarySource() == "file"
+	if isCopy && (own == nil || own.Seq < file.Seq && file.Hash == d.source.Hash) {
 		d.source.Node = file.Node
 	}
 	return d, nil
@@ -100,8 +103,11 @@ func (st *Status) CompareDocument(ctx context.Context, in api.Bundle, t api.Chan
 	take := in.Overwrite
 	in.Overwrite = nil
 	d, err := st.draft(ctx, l, in, t)
-	if err != nil || d.bundle.Document == nil {
-		return out, asInvalid(errors.Join(err, documentErrors(d)))
+	if err == nil {
+		err = d.bundle.Err()
+	}
+	if err != nil {
+		return out, asInvalid(err)
 	}
 	if st.merger.merge(ctx, l, d, t.Profiles); d.result == nil {
 		return out, api.Errorf(api.Unavailable, "node %s does not serve the cluster's plan; use another node", st.o.Node)
@@ -109,9 +115,8 @@ func (st *Status) CompareDocument(ctx context.Context, in api.Bundle, t api.Chan
 	changes := st.history.Changes()
 	out = api.DocumentDiff{Version: planhead.ShowVersion(l.Version), Zone: l.Bundle.Decoded().Zone, Changes: d.result.Changes}
 	for _, drift := range d.result.Drift {
-		if len(t.Profiles) > 0 && !isHostname(drift.Object) && !st.merger.owners.mayChange(l, t.Profiles, drift.Object) {
-			return api.DocumentDiff{}, notPermitted(t.By, t.Profiles, errors.New(drift.Object+" no longer belongs only to "+
-				"the token's profiles; remove it from the file, and apply that"))
+		if len(t.Profiles) > 0 && !st.merger.owners.mayList(l, t.Profiles, drift.Object) {
+			continue
 		}
 		if latest := changes.Of(drift.Object); len(latest) > 0 && !latest[0].Incomplete {
 			drift.Change = new(showEntry(latest[0]))
@@ -121,11 +126,4 @@ func (st *Status) CompareDocument(ctx context.Context, in api.Bundle, t api.Chan
 	}
 	out.Pulled, err = d.result.Pulled(take)
 	return out, asInvalid(err)
-}
-
-func documentErrors(d *submission) error {
-	if d == nil {
-		return nil
-	}
-	return d.bundle.Err()
 }

@@ -49,8 +49,8 @@ func (ed *Editor) UndoChange(ctx context.Context, id string, t api.ChangeOptions
 	return ed.repair(ctx, changeRequest{Undo: id, Terms: t})
 }
 
-// repair is like forward. If the primary is lost while most locations are running, it promotes a node, and
-// prefers this one.
+// repair is like forward. If the primary is lost while most locations are running, it promotes a node. All nodes
+// choose the same one, because several operators may react to one alert.
 func (ed *Editor) repair(ctx context.Context, o changeRequest) (api.Change, error) {
 	out, err := ed.forward(ctx, ed.role.Primary(), o)
 	if _, lost := errors.AsType[primaryLostError](err); !lost || ed.o.Publisher.Load() == nil {
@@ -62,7 +62,7 @@ func (ed *Editor) repair(ctx context.Context, o changeRequest) (api.Change, erro
 	}
 	var successor cluster.NodeID
 	for _, n := range ed.o.Members.Registered() {
-		if !n.Disposable() && (n.ID == ed.o.Heads.Any.ID() || successor == "" && running[n.ID]) {
+		if successor == "" && !n.Disposable() && (n.ID == ed.o.Heads.Any.ID() || running[n.ID]) {
 			successor = n.ID
 		}
 	}

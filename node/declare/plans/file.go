@@ -159,8 +159,7 @@ func (sf *serviceFile) isMerged(saved *snapshot.Generation) bool {
 	if s := sf.merger.sources.List().Find((&sources.Source{Node: sf.o.Node}).Is); s != nil {
 		return s.Seq <= saved.Version.Seq && s.Hash != saved.Version.Hash
 	}
-	entry, _ := sf.history.Find(saved.Version)
-	return entry.By != "" && entry.By != byFile
+	return slices.ContainsFunc(sf.history.Entries(), func(e planstore.Entry) bool { return e.By != "" && e.By != byFile })
 }
 
 func (sf *serviceFile) saveKnown(known knownFile) {

@@ -39,7 +39,9 @@ type proposal struct {
 func (p proposal) isShared() bool { return len(p.profiles) == 0 }
 
 // isFile reports whether p applies this node's service document.
-func (p proposal) isFile() bool { return p.document != nil && p.document.source.Node != "" }
+func (p proposal) isFile(o *Options) bool {
+	return p.document != nil && p.document.source.Node == o.Node
+}
 
 // suspectID identifies p among the plans that have failed their probes or their trial.
 func (p proposal) suspectID() string {

@@ -2,6 +2,7 @@ package plans
 
 import (
 	"context"
+	"path/filepath"
 	"sync"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"meridian/node/base/problems"
 	"meridian/node/declare/plans/planstore"
 	"meridian/node/declare/plans/primary"
+	"meridian/node/declare/plans/sources"
 	"meridian/node/state/snapshot"
 )
 
@@ -40,6 +42,9 @@ func (st *Status) Plan(context.Context) (api.PlanState, error) {
 		Version: planhead.ShowVersion(l.Version), Source: st.file.primarySource(), Writer: st.role.Show(),
 		At: api.Instant(l.Applied), Provisional: l.Provisional(), Fork: st.failures.fork() != nil,
 		Held: st.showHeld(), Rejected: st.showRejected(l), Trial: st.o.Canary.Progress(),
+	}
+	if path, err := filepath.Abs(st.o.File); err == nil && st.file.source() == "file" {
+		out.LocalFile = &api.NodeFile{Path: path, Source: sources.NodePrefix + st.o.Node}
 	}
 	if out.Source == "file" && out.Writer.Here {
 		out.File = st.o.File

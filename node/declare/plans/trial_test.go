@@ -154,10 +154,8 @@ func TestOnlyARollbackIsAnUndo(t *testing.T) {
 func TestPreviousDocumentIsNoUndoHoursLater(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
 		n := startNode(t, t.TempDir(), withAPI("stale.test"), withTrials)
-		n.mustLoad(t, withAPI("new.test"))
-		n.Stop(t)
+		n.put(t, "new.test")
 		time.Sleep(2 * time.Hour)
-		n = startNode(t, n.dir, withAPI("new.test"), withTrials)
 		holdEveryPlan(n.o)
 		_, err := n.put(t, "stale.test")
 		wantError(t, err, api.Conflict, "meridian plan rollback 1.1.")

@@ -43,6 +43,9 @@ func (mg *merger) undo(ctx context.Context, l *snapshot.Live, id string, p *prop
 		}
 	}
 	if conflicts := r.Conflicts(); len(conflicts) > 0 {
+		for i := range conflicts {
+			conflicts[i].Action = "changed"
+		}
 		return nil, api.Errorf(api.Conflict, "%s cannot be undone, because afterwards %s. Undo that first, or edit the plan",
 			changeID(e.Version()), describeDrift(changes, conflicts))
 	}
@@ -55,7 +58,11 @@ func (mg *merger) undo(ctx context.Context, l *snapshot.Live, id string, p *prop
 func (mg *merger) rollBack(l *snapshot.Live, to *planstore.Plan, p *proposal) (*configs.Bundle, error) {
 	changes, external := mg.history.Changes(), externalDNSProfiles(l.Bundle, to.Bundle)
 	r := merge.Merge(merge.Input{Document: to.Bundle, Active: l.Bundle, Keep: func(c api.ObjectDiff) bool {
-		if len(p.profiles) > 0 && !mg.owners.isOwn(l, p.profiles, c.Object) && !strings.HasPrefix(c.Object, "file/") {
+		isOwn := mg.owners.isOwn
+		if strings.HasPrefix(c.Object, "file/") { // an unused one is dropped anyway
+			isOwn = mg.owners.mayChange
+		}
+		if len(p.profiles) > 0 && !isOwn(l, p.profiles, c.Object) {
 			return true
 		}
 		if name, isProfile := strings.CutPrefix(c.Object, "profile/"); isProfile && external[name] {
@@ -66,14 +73,16 @@ func (mg *merger) rollBack(l *snapshot.Live, to *planstore.Plan, p *proposal) (*
 	}})
 	var reverted []string
 	for _, e := range changes.After(to.Version.Seq) {
-		isReverted := func(c api.ObjectDiff) bool { return slices.Contains(e.Objects, c.Object) }
+		isReverted := func(c api.ObjectDiff) bool {
+			return slices.Contains(e.Objects, c.Object) && (p.isShared() || mg.owners.isOwn(l, p.profiles, c.Object))
+		}
 		if e.Objects == nil && len(p.profiles) == 0 || slices.ContainsFunc(r.Changes, isReverted) {
 			reverted = append(reverted, describeChange(e))
 		}
 	}
 	if len(reverted) > 1 {
 		p.notes = []string{fmt.Sprintf("this reverts %d changes, by %s. To revert only one, use meridian plan undo",
-			len(reverted), strings.Join(firstOf(reverted, maxReverted), ", "))}
+			len(reverted), strings.Join(firstOf(reverted, maxListed), ", "))}
 	}
 	target, _ := mg.history.Find(to.Version)
 	p.revert(to.Version.Seq+1, target.Hash != "" && !target.Superseded && changes.IsRepair(to.Version.Seq, time.Now()))
@@ -81,7 +90,7 @@ func (mg *merger) rollBack(l *snapshot.Live, to *planstore.Plan, p *proposal) (*
 }
 
 const (
-	maxReverted         = 50             // the changes that a rollback lists
+	maxListed           = 50             // limits the changes or objects that a message lists in full
 	externalDNSEndpoint = "external-dns" // begins the names of its endpoints
 )
 

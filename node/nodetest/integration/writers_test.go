@@ -126,6 +126,11 @@ func (r *writersRun) apply(w *documentWriter, before objectValues) (want objectV
 	certain := slices.DeleteFunc(slices.Clone(conflicts), r.wasUndone)
 	_, err := r.send(w, nil)
 	if refusal, ok := errors.AsType[*api.Error](err); ok && refusal.Kind == api.Conflict {
+		for _, name := range w.file.differences(before) { // the rest of an undone change that the file corrects
+			if r.wasUndone(name) && strings.Contains(err.Error(), name) && !slices.Contains(conflicts, name) {
+				conflicts, want[name] = append(conflicts, name), w.file[name]
+			}
+		}
 		if len(conflicts) == 0 || !strings.Contains(err.Error(), "by ") || r.active().differences(before) != nil {
 			r.Fatalf("%s: got %v, want the conflicts %v and no change", w.name, err, conflicts)
 		}
@@ -155,7 +160,8 @@ func (r *writersRun) history() []api.PlanEntry {
 
 func (r *writersRun) wasUndone(object string) bool {
 	all := r.history()
-	return all[slices.IndexFunc(all, func(e api.PlanEntry) bool { return slices.Contains(e.Objects, object) })].Reason == "undo"
+	i := slices.IndexFunc(all, func(e api.PlanEntry) bool { return slices.Contains(e.Objects, object) })
+	return i >= 0 && all[i].Reason == "undo"
 }
 
 func (r *writersRun) command(before objectValues) objectValues {
@@ -195,6 +201,62 @@ func (r *writersRun) undo(before objectValues) objectValues {
 	return want
 }
 
+// TestFirstDocumentKeepsTheChangesOfOthers sends documents whose previous version the node does not have.
+func TestFirstDocumentKeepsTheChangesOfOthers(t *testing.T) {
+	t.Parallel()
+	first, second := objectValues{"profile/p0": 1, "profile/pay1": 1}, objectValues{"profile/p0": 1, "profile/pay1": 1, "profile/p1": 2}
+	for name, b := range map[string]api.Bundle{
+		"a team's file": {Document: objectValues{"profile/pay1": 3}.document("pay"), Overwrite: []string{api.OverwriteAll}},
+		"an older copy": {Document: objectValues{"profile/p0": 1, "profile/pay1": 3}.document("")},
+		"an export":     {Document: objectValues{"profile/p0": 1, "profile/pay1": 3}.document(""), Version: &api.PlanVersion{}},
+	} {
+		for _, reason := range []string{"the file", api.ExternalDNSReason} {
+			r := &writersRun{T: t, dir: newNodeDir(t, first.document(""))}
+			r.node = r.dir.start(t, nil)
+			if b.Version != nil {
+				*b.Version = r.history()[0].Version
+			}
+			other := api.Bundle{Document: second.document(""), Name: "service.json", Version: &r.history()[0].Version}
+			if terms := operatorTerms(); reason == api.ExternalDNSReason {
+				terms.Reason = reason
+				must[api.Change](t)(r.plans().Editor.PutPlan(t.Context(), other, "", terms))
+			} else {
+				r.apply(&documentWriter{"file", "", first, second}, first)
+			}
+			must[api.Change](t)(r.plans().Editor.PutPlan(t.Context(), b, "", operatorTerms()))
+			if got := r.active(); got.differences(objectValues{"profile/p0": 1, "profile/p1": 2, "profile/pay1": 3}) != nil {
+				t.Errorf("%s after a change by %s: got %v, want both changes", name, reason, got)
+			}
+		}
+	}
+}
+
+func TestDocumentsAfterAnUndo(t *testing.T) {
+	t.Parallel()
+	first := objectValues{"profile/p0": 1}
+	r := &writersRun{T: t, dir: newNodeDir(t, first.document(""))}
+	r.node = r.dir.start(t, nil)
+	git := &documentWriter{"git.yaml", "", first, objectValues{"profile/p0": 1, "profile/p2": 1}}
+	file := &documentWriter{"file", "", first, objectValues{"profile/p0": 2, "profile/p1": 2}}
+	r.apply(git, first)
+	r.apply(file, r.active())
+	must[api.Change](t)(r.plans().Editor.RollbackPlan(t.Context(), api.PreviousPlan, operatorTerms()))
+
+	git.file = objectValues{"profile/p0": 2, "profile/p1": 2, "profile/p2": 3}
+	must[api.Change](t)(r.send(git, nil))
+	if got := r.active(); got.differences(objectValues{"profile/p0": 1, "profile/p2": 3}) != nil {
+		t.Errorf("a copy of the mistake: got %v, want only the other edit", got)
+	}
+	file.file["profile/p0"] = 4
+	_, err := r.send(file, nil)
+	wantRefusal(t, "half a correction", err, api.Conflict, "profile/p1 was reverted by alice")
+	file.file["profile/p1"] = 4
+	must[api.Change](t)(r.send(file, nil))
+	if got := r.active(); got.differences(objectValues{"profile/p0": 4, "profile/p1": 4, "profile/p2": 3}) != nil {
+		t.Errorf("a whole correction: got %v", got)
+	}
+}
+
 // TestWritersKeepEachOthersChanges has a node's file, a pipeline, two teams and commands change one plan. Each step
 // must change exactly the objects that it names.
 func TestWritersKeepEachOthersChanges(t *testing.T) {
@@ -210,12 +272,13 @@ func TestWritersKeepEachOthersChanges(t *testing.T) {
 			r.node = r.dir.start(t, nil)
 			writers := []*documentWriter{
 				{"file", "", first, maps.Clone(first)},
-				{"git.yaml", "", first, maps.Clone(first)},
-				{"team.yaml", "pay", objectValues{}, objectValues{}},
-				{"team.yaml", "shop", objectValues{}, objectValues{}},
+				{"service.yaml", "", first, maps.Clone(first)},
+				{"service.yaml", "pay", objectValues{}, objectValues{}},
+				{"service.yaml", "shop", objectValues{}, objectValues{}},
 			}
+			writers[1].file["profile/p2"] = 1 // otherwise it would stand for the node's file
 			for _, w := range writers {
-				r.apply(w, first)
+				r.apply(w, r.active())
 			}
 			for step := range 100 {
 				r.step(step, writers[r.random.IntN(len(writers))])

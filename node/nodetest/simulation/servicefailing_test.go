@@ -181,7 +181,7 @@ func TestFailingServiceRaisesOneAlert(t *testing.T) {
 			r.request(8)
 			r.edit("name: default", "name: all")
 		}},
-		"port":        {func(r *failingRig) { r.force(":9000", ":9001") }, "run: meridian plan rollback 1."},
+		"port":        {func(r *failingRig) { r.force(":9000", ":9001") }, "run: meridian plan undo plan-1."},
 		"certificate": {func(r *failingRig) { r.certify(certtest.NewCA(r.t, "other")) }, "tls.pem was replaced on us"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -148,11 +148,18 @@ func (s *simulation) changePlan(r *simRegion) {
 		s.editFile(r, document)
 		return
 	}
+	s.putPlan(r, document, ifMatch)
+}
+
+// putPlan replaces the plan, even at a primary that is cut off, so that plans are superseded.
+func (s *simulation) putPlan(r *simRegion, document, ifMatch string) *simChange {
 	c := s.newChange(r, "plan")
 	c.isPlan = true
 	s.submit(c, func(ctx context.Context, n *node.Node, t api.ChangeOptions) (api.Change, error) {
-		return n.Declare.Plans.Editor.PutPlan(ctx, api.Bundle{Document: document}, ifMatch, t)
+		t.Bypass = append(t.Bypass, "majority")
+		return n.Declare.Plans.Editor.PutPlan(ctx, api.Bundle{Document: document, Overwrite: []string{api.OverwriteAll}}, ifMatch, t)
 	})
+	return c
 }
 
 // editFile replaces the service document of a region's node.

@@ -10,12 +10,12 @@ import (
 // A primary that crashes right after it has begun to serve a plan must still know
 // that plan afterwards, or it cannot report that a promotion has superseded it.
 func TestPlanSupersededAfterCrashIsReported(t *testing.T) {
-	simulate(t, 1, "file", func(s *simulation) {
+	simulate(t, 1, "api", func(s *simulation) {
 		primary, other := s.regions[0], s.regions[1]
 		s.partition(only(primary))
 		s.promoteAt(other, other)
 		s.crashAtNextChange(primary)
-		c := s.editFile(primary, s.document(len(s.changes)))
+		c := s.putPlan(primary, s.document(len(s.changes)), "")
 		s.pass(15 * time.Second)
 		if !c.served || primary.process != nil {
 			s.failf("the primary has not crashed while serving %v", c)

@@ -35,7 +35,7 @@ func DocumentOf(b *configs.Bundle) *Document {
 	return d
 }
 
-// Objects lists the entries of the top-level lists, and the files.
+// Objects lists the entries of the top-level lists, and the files, in sorted order.
 func (d *Document) Objects() (names []string) {
 	s := sideOf(d)
 	for _, key := range append(yamldoc.IncludableLists(), filesKey) {
@@ -43,6 +43,7 @@ func (d *Document) Objects() (names []string) {
 			names = append(names, o.name)
 		}
 	}
+	slices.Sort(names)
 	return names
 }
 
@@ -65,10 +66,6 @@ func (d *Document) Distance(other *Document) (n int) {
 func (d *Document) texts() map[string]string {
 	s, out := sideOf(d), map[string]string{}
 	for _, section := range append(s.sections, yamldoc.Section{Key: filesKey}) {
-		if section.Key == recordsKey {
-			out[recordsKey] = section.JSON
-			continue
-		}
 		for _, o := range s.objects(section.Key) {
 			out[o.name] = o.text
 		}
@@ -110,15 +107,13 @@ func (s *side) text(key string) string { return yamldoc.FindSection(s.sections, 
 // hasEntries reports whether a section is a list of objects.
 func hasEntries(s yamldoc.Section) bool { return strings.HasPrefix(s.JSON, "[{") }
 
-// objects returns those of a section.
+// objects returns those of a section. The records count as one.
 func (s *side) objects(key string) (out []object) {
 	switch section := yamldoc.FindSection(s.sections, key); {
 	case key == filesKey:
 		for _, name := range slices.Sorted(maps.Keys(s.Files)) {
 			out = append(out, object{"file/" + name, s.Files[name]})
 		}
-	case key == recordsKey:
-		return s.recordSets()
 	case hasEntries(section):
 		for _, entry := range section.Entries {
 			out = append(out, object{s.nameOf(key, entry), entry})
@@ -152,31 +147,6 @@ func numberDuplicates(all []object) []object {
 		}
 	}
 	return all
-}
-
-// recordSets returns each set as lines that have the full name and the TTL.
-func (s *side) recordSets() (out []object) {
-	var file *dnswire.ZoneFile
-	if s.bundle != nil {
-		file = s.bundle.Records()
-	} else if text := s.text(recordsKey); text != "" {
-		file = dnswire.ParseZoneFile(decode[string](text), s.Zones, configs.RecordTTL, nil)
-	} else {
-		return nil
-	}
-	lines := map[string][]byte{}
-	for i := range file.Records {
-		r := &file.Records[i]
-		name := "recordSet/" + string(configs.CanonicalProfileName(s.zone, string(r.Name))) + ":" + dnswire.TypeName(r.Type)
-		if lines[name] == nil {
-			out = append(out, object{name: name})
-		}
-		lines[name] = append(r.AppendHeader(lines[name]), r.Data()+"\n"...)
-	}
-	for i := range out {
-		out[i].text = string(lines[out[i].name])
-	}
-	return out
 }
 
 // nestedKind returns the kind of the objects inside an object, or the zero value.

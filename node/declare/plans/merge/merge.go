@@ -21,9 +21,15 @@ type Input struct {
 	Overwrite []string
 	// Keep reports whether a change must be left out.
 	Keep func(api.ObjectDiff) bool
-	// ByKey reports whether to merge an object key by key instead of reporting a conflict. After a change was undone,
-	// for example, its author can correct it, and the keys that the author has not touched stay reverted.
-	ByKey func(object string) bool
+	// ByKey merges an object key by key instead of reporting a conflict.
+	ByKey bool
+	// Corrects reports whether Document may replace an object without a conflict, provided that it has itself changed
+	// all the keys in which the active plan differs from the base.
+	Corrects func(object string) bool
+	// Others has the documents of other sources. Undone returns the one whose change of an object was undone, or nil.
+	// A copy of that object does not apply the change again.
+	Others []*Document
+	Undone func(object string) *Document
 	// Covers reports whether Document should have a top-level object that others have added.
 	Covers func(object string) bool
 }
@@ -60,10 +66,10 @@ func (v versions[T]) all() []T { return append(slices.Clip(v.bases), v.document,
 // Merge applies the differences between the base and the document to the active plan.
 func Merge(in Input) *Result {
 	r := &Result{in: in, document: sideOfBundle(in.Document), active: sideOfBundle(in.Active), foreign: map[string]bool{}}
-	for _, d := range in.Bases {
+	for _, d := range slices.Concat(in.Bases, in.Others) {
 		r.bases = append(r.bases, sideOf(d))
 	}
-	if len(r.bases) == 0 {
+	if len(in.Bases) == 0 {
 		r.bases = []*side{r.active}
 	}
 	var keys []string
@@ -114,45 +120,23 @@ func (r *Result) mergeSection(s yamldoc.Section) {
 	}
 }
 
-// mergeRecords keeps the text of a side if that has the right record sets.
-func (r *Result) mergeRecords() string {
-	if len(r.in.Document.Records().Errors) > 0 { // so that the compiler reports them
-		r.Changes = append(r.Changes, api.ObjectDiff{Object: recordsKey, Action: "changed"})
-		return r.document.text(recordsKey)
-	}
-	changes, differences := len(r.Changes), len(r.Drift)+len(r.foreign)
-	var lines strings.Builder
-	for _, o := range r.mergeTopLevel(recordsKey) {
-		lines.WriteString(o.text)
-	}
-	switch {
-	case len(r.Drift)+len(r.foreign) == differences:
-		return r.document.text(recordsKey)
-	case len(r.Changes) == changes:
-		return r.active.text(recordsKey)
-	}
-	return encode(lines.String())
-}
-
 func (r *Result) mergeTopLevel(key string) []object {
-	byText := map[string][]object{} // many sides have the same
-	lists := collect(r, func(_ int, s *side) []object {
-		if text := s.zone + s.text(key); key == filesKey || byText[text] == nil {
-			byText[text] = s.objects(key)
-		}
-		return byText[s.zone+s.text(key)]
-	})
+	lists := collect(r, func(_ int, s *side) []object { return s.objects(key) })
 	ordered := ""
 	if key == "locations" || key == "nameServers" {
 		ordered = key
 	}
-	return r.mergeList(lists, ordered, func(name string, v versions[string]) string {
-		if v.document == "" && v.bases[0] == "" && !r.isNamed(name) && r.in.Covers != nil && !r.in.Covers(name) {
-			r.foreign[name] = true
-			return v.active
-		}
-		return r.mergeObject(name, v)
-	})
+	return r.mergeList(lists, ordered, r.mergeCovered)
+}
+
+// mergeCovered leaves alone the top-level objects that are no concern of the document.
+func (r *Result) mergeCovered(name string, v versions[string]) string {
+	wasListed := v.bases[0] != "" && r.bases[0].Partial == r.document.Partial
+	if v.document == "" && !wasListed && !r.isNamed(name) && r.in.Covers != nil && !r.in.Covers(name) {
+		r.foreign[name] = true
+		return v.active
+	}
+	return r.mergeObject(name, v)
 }
 
 // mergeList merges lists of objects. owner is the object that their order belongs to, or "" if it has no effect.
@@ -259,14 +243,18 @@ func (r *Result) mergeText(name string, v versions[string]) string {
 		return v.active
 	}
 	change := api.ObjectDiff{Object: name, Action: action(v.active, v.document), Document: v.document, Plan: v.active}
-	text, conflict := v.document, false
-	switch listed := v.document != "" || v.bases[0] != ""; {
-	case r.isNamed(name), listed && r.isNamed(api.OverwriteAll):
-	case slices.Contains(v.bases, v.document), r.in.Keep != nil && r.in.Keep(change):
+	text, conflict, bases := v.document, false, v.bases[:max(1, len(r.in.Bases))]
+	switch listed := v.document != "" || !slices.Contains(bases, ""); {
+	case r.isNamed(name):
+	case r.in.Keep != nil && r.in.Keep(change):
+		text = v.active
+	case listed && r.isNamed(api.OverwriteAll):
+	case slices.Contains(bases, v.document), r.repeatsMistake(name, v):
 		text = v.active
 	case v.active == v.bases[0]:
-	case r.in.ByKey != nil && r.in.ByKey(name):
+	case r.in.ByKey:
 		text = mergeKeys(v.bases[0], v.document, v.active)
+	case r.in.Corrects != nil && r.in.Corrects(name) && mergeKeys(v.bases[0], v.document, v.active) == v.document:
 	default:
 		text, conflict = v.active, true
 	}
@@ -278,6 +266,14 @@ func (r *Result) mergeText(name string, v versions[string]) string {
 		r.Drift = append(r.Drift, change)
 	}
 	return text
+}
+
+func (r *Result) repeatsMistake(name string, v versions[string]) bool {
+	if len(r.in.Others) == 0 || len(r.in.Bases) == 0 {
+		return false
+	}
+	i := slices.Index(r.in.Others, r.in.Undone(name))
+	return i >= 0 && v.bases[len(r.in.Bases)+i] == v.document
 }
 
 func action(before, after string) string {

@@ -88,13 +88,13 @@ func TestMerge(t *testing.T) {
 			want: "ttl: 5>>ttl: 6|ttl: 9>>ttl: 8",
 		},
 		{name: "overwriting all", others: "ttl: 5>>ttl: 7|" + canary, overwrite: api.OverwriteAll, want: canary},
-		{name: "another key after an undo", document: "region: westus2>>region: westeurope", others: "192.0.2.5>>192.0.2.6", undone: true},
+		{name: "another key after an undo", document: "region: westus2>>region: westeurope", others: "192.0.2.5>>192.0.2.6", undone: true, conflict: "backend/app"},
 		{name: "a correction after an undo", document: "ttl: 5>>ttl: 6", others: "ttl: 5>>ttl: 7", undone: true, want: "ttl: 5>>ttl: 6"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			in := Input{
 				Bases: []*Document{DocumentOf(edited(t, ""))}, Document: edited(t, tt.document), Active: edited(t, tt.others),
-				Overwrite: []string{tt.overwrite}, ByKey: func(string) bool { return tt.undone },
+				Overwrite: []string{tt.overwrite}, Corrects: func(string) bool { return tt.undone },
 			}
 			r := Merge(in)
 			if got := strings.Join(names(r.Conflicts()), " "); got != tt.conflict {

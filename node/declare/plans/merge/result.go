@@ -22,6 +22,11 @@ func (r *Result) Conflicts() []api.ObjectDiff {
 	return slices.DeleteFunc(slices.Clone(r.Drift), func(d api.ObjectDiff) bool { return !d.Conflict })
 }
 
+// Hide removes the drift of the objects that the author may not see.
+func (r *Result) Hide(isHidden func(object string) bool) {
+	r.Drift = slices.DeleteFunc(r.Drift, func(d api.ObjectDiff) bool { return !d.Conflict && isHidden(d.Object) })
+}
+
 // Bundle returns the merged plan, which must still be compiled. If possible it is one of the inputs, so that
 // it has the same hash and positions.
 func (r *Result) Bundle() (*configs.Bundle, error) {
@@ -86,15 +91,19 @@ func (r *Result) Locate(merged *configs.Bundle, err error) error {
 		return err
 	}
 	s, out := sideOfBundle(merged), slices.Clone(problems)
+	lists := map[string][2][]object{} // of the merged plan and of the document
 	for i, p := range out {
 		if p.File != mergedName {
 			continue
 		}
 		key, rest, _ := strings.Cut(p.Path, "[")
 		digits, rest, _ := strings.Cut(rest, "]")
-		path, all := p.Path, s.objects(key)
-		if n, err := strconv.Atoi(digits); err == nil && n < len(all) {
-			at := slices.IndexFunc(r.document.objects(key), func(o object) bool { return o.name == all[n].name })
+		if _, done := lists[key]; !done {
+			lists[key] = [2][]object{s.objects(key), r.document.objects(key)}
+		}
+		path, all := p.Path, lists[key][0]
+		if n, err := strconv.Atoi(digits); err == nil && n < len(all) && key != recordsKey {
+			at := slices.IndexFunc(lists[key][1], func(o object) bool { return o.name == all[n].name })
 			if path = key + "[" + strconv.Itoa(at) + "]" + rest; at < 0 {
 				path, p.Message = "", all[n].name+rest+" in the active plan: "+p.Message
 			}

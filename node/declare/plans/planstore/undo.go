@@ -58,7 +58,9 @@ func (c Changes) Of(object string) (out []Entry) {
 	}
 	for _, name := range slices.Compact([]string{object, parent}) {
 		for _, e := range slices.Backward(c) {
-			if slices.Contains(e.Objects, name) {
+			if len(e.Objects) == maxObjects && !slices.Contains(e.Objects, name) {
+				out = append(out, Entry{Incomplete: true})
+			} else if slices.Contains(e.Objects, name) {
 				out = append(out, e)
 			}
 		}

@@ -2,6 +2,6 @@
 // pipeline's file or a team's file. The next document from that source is merged against it.
 //
 // The primary keeps the list, and the other nodes copy it, so that it survives a promotion. Both saving and
-// copying happen in the background. A document that is missing or too old can make a later merge leave out a
-// change, which is then reported as drift, but it never makes one undo the change of another writer.
+// copying happen in the background. Without its previous document, the next one of a source is compared
+// with the plan history, which errs towards leaving a change out and reporting it as drift.
 package sources

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -37,8 +38,8 @@ const (
 type Source struct {
 	Name     string `json:"name"`
 	Node     string `json:"node,omitempty"`     // the node whose service document it is
-	Exported string `json:"exported,omitempty"` // the version of the plan from which it was exported
-	// Objects lists the objects of a team's file, and is empty for any other. Many such files have the same name.
+	Exported bool   `json:"exported,omitempty"` // it began as a copy of a plan
+	// Objects lists the objects of a team's file in sorted order, and is empty for any other. Many such files have the same name.
 	Objects []string `json:"objects,omitempty"`
 	// Unapplied is true if it is only what a node's file contained when the node became the primary.
 	Unapplied bool `json:"unapplied,omitempty"`
@@ -48,17 +49,32 @@ type Source struct {
 	Document *merge.Document `json:"document,omitempty"`
 }
 
+// NodePrefix begins the label of a node's service document.
+const NodePrefix = "node:"
+
+// Label identifies s in the plan history. It is empty for a document that is not remembered.
+func (s *Source) Label() string {
+	switch {
+	case s.Node != "":
+		return NodePrefix + s.Node
+	case len(s.Objects) > 0:
+		return "team:" + s.Name
+	}
+	return s.Name
+}
+
 // Is reports whether two documents come from the same writer.
 func (s *Source) Is(o *Source) bool {
 	if s.Node != "" || o.Node != "" {
 		return s.Node == o.Node
 	}
-	return s.Name == o.Name && (s.Exported == "") == (o.Exported == "") && s.Overlaps(o)
+	return s.Name == o.Name && s.Overlaps(o)
 }
 
-// Overlaps reports whether two documents are both whole, or have an object in common.
+// Overlaps reports whether two documents are both whole, or have an object other than a file in common.
 func (s *Source) Overlaps(o *Source) bool {
-	return len(s.Objects)+len(o.Objects) == 0 || slices.ContainsFunc(s.Objects, o.lists)
+	isShared := func(object string) bool { return !strings.HasPrefix(object, "file/") && o.lists(object) }
+	return len(s.Objects)+len(o.Objects) == 0 || slices.ContainsFunc(s.Objects, isShared)
 }
 
 // IsPartOf reports whether s is the file of a team, and another has all of its objects.
@@ -66,7 +82,10 @@ func (s *Source) IsPartOf(o *Source) bool {
 	return len(s.Objects) > 0 && !slices.ContainsFunc(s.Objects, func(name string) bool { return !o.lists(name) })
 }
 
-func (s *Source) lists(object string) bool { return slices.Contains(s.Objects, object) }
+func (s *Source) lists(object string) bool {
+	_, found := slices.BinarySearch(s.Objects, object)
+	return found
+}
 
 // List holds the sources, the latest first. It is never modified.
 type List struct {
@@ -85,13 +104,13 @@ func (l *List) Find(meets func(*Source) bool) *Source {
 // With returns the list after a document has been applied. A team's file also replaces those that it contains
 // entirely, because they were renamed or joined.
 func (l *List) With(s *Source) *List {
-	out, size, whole := &List{Revision: rand.Text()}, 0, 0
+	out, size, whole := &List{Revision: rand.Text()}, 0, map[bool]int{}
 	for _, o := range append([]*Source{s}, l.Sources...) {
 		if o != s && (o.Is(s) || o.IsPartOf(s)) {
 			continue
 		}
 		if len(o.Objects) == 0 && o.Node == "" {
-			if whole++; whole > maxWhole {
+			if whole[o.Exported]++; whole[o.Exported] > maxWhole {
 				continue
 			}
 		}
@@ -133,14 +152,10 @@ func New(o Options) *Store {
 
 // Start saves and copies the list until the node stops.
 func (st *Store) Start() {
-	st.o.Group.OnStop("plan sources", func(context.Context) error {
-		st.save()
-		return nil
-	})
 	st.o.Group.Every("plan sources timer", syncInterval, st.Wake)
 	st.o.Group.OnSignal("plan sources", st.wake, syncPause, func() {
 		st.Sync(st.o.Group.Context())
-		st.save()
+		st.Save()
 	})
 	st.Wake()
 }
@@ -153,13 +168,14 @@ func (st *Store) List() *List { return st.list.Load() }
 
 // Record remembers a document that has been applied. Calls must not overlap.
 func (st *Store) Record(s *Source) {
-	if old := st.List().Find(s.Is); old == nil || old.Hash != s.Hash || old.Exported != s.Exported || old.Unapplied != s.Unapplied {
+	if old := st.List().Find(s.Is); old == nil || old.Hash != s.Hash || old.Unapplied != s.Unapplied {
 		st.list.Store(st.List().With(s))
 		st.Wake()
 	}
 }
 
-func (st *Store) save() {
+// Save starts to write the list if it has changed.
+func (st *Store) Save() {
 	st.saving.Lock()
 	defer st.saving.Unlock()
 	if l := st.List(); l != st.saved {

@@ -21,8 +21,8 @@ func TestWith(t *testing.T) {
 	l := &List{}
 	for _, s := range []*Source{
 		source("service.yaml", "us-1"), source("service.yaml", "eu-1"), source("service.yaml", ""), source("service.yaml", ""),
-		source("team.yaml", "", "profile/pay"), source("team.yaml", "", "profile/shop", "api/shop"),
-		source("team.yaml", "", "profile/shop"), source("renamed.yaml", "", "profile/pay", "api/pay"),
+		source("team.yaml", "", "profile/pay"), source("team.yaml", "", "api/shop", "profile/shop"),
+		source("team.yaml", "", "profile/shop"), source("renamed.yaml", "", "api/pay", "profile/pay"),
 	} {
 		l = l.With(s)
 	}
@@ -31,7 +31,7 @@ func TestWith(t *testing.T) {
 		got = append(got, s.Hash)
 	}
 	want := []string{
-		"renamed.yaml[profile/pay api/pay]", "team.yaml[profile/shop]", "service.yaml[]", "service.yamleu-1[]", "service.yamlus-1[]",
+		"renamed.yaml[api/pay profile/pay]", "team.yaml[profile/shop]", "service.yaml[]", "service.yamleu-1[]", "service.yamlus-1[]",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
