@@ -242,7 +242,6 @@ func (pl *Plans) propose(ctx context.Context) error {
 func (pl *Plans) Close(ctx context.Context) {
 	ctx, cancel := lifecycle.HalfDeadline(ctx)
 	defer cancel()
-	defer pl.file.merger.sources.Save()
 	if err := pl.lock.closeAndAcquire(ctx); err != nil {
 		pl.o.Logger.Warn("reload interrupted", "error", err)
 		return

@@ -147,6 +147,10 @@ func New(o Options) *Store {
 	o.State.Restore(File, "the next document of each source is compared with the plan history", statefile.JSON(st.saved))
 	st.list.Store(st.saved)
 	callSources.Handle(o.Calls, st.serve)
+	o.Group.OnStop("plan sources on disk", func(context.Context) error {
+		st.save()
+		return nil
+	})
 	return st
 }
 
@@ -155,7 +159,7 @@ func (st *Store) Start() {
 	st.o.Group.Every("plan sources timer", syncInterval, st.Wake)
 	st.o.Group.OnSignal("plan sources", st.wake, syncPause, func() {
 		st.Sync(st.o.Group.Context())
-		st.Save()
+		st.save()
 	})
 	st.Wake()
 }
@@ -174,8 +178,7 @@ func (st *Store) Record(s *Source) {
 	}
 }
 
-// Save starts to write the list if it has changed.
-func (st *Store) Save() {
+func (st *Store) save() {
 	st.saving.Lock()
 	defer st.saving.Unlock()
 	if l := st.List(); l != st.saved {
