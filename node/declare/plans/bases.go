@@ -3,33 +3,42 @@ package plans
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 
+	"meridian/cluster/intent"
 	"meridian/node/declare/plans/merge"
 	"meridian/node/declare/plans/sources"
 	"meridian/node/state/snapshot"
 )
 
-// The first document of a source is compared with this much of the history.
-const maxPastPlans, maxPastBytes = 200, 32 << 20
-
-// bases returns merge.Input.Bases for a document.
-func (mg *merger) bases(ctx context.Context, l *snapshot.Live, d *submission, list *sources.List) []*merge.Document {
+// bases returns merge.Input.Bases and Unrelated for a document.
+func (mg *merger) bases(ctx context.Context, l *snapshot.Live, d *submission, list *sources.List) (_ []*merge.Document, unrelated bool) {
 	own := list.Find(d.source.Is)
-	if d.source.Exported && (own == nil || d.source.Name == "") {
-		if b, err := mg.syncer.Bundle(ctx, d.exported); err == nil {
-			return []*merge.Document{merge.DocumentOf(b)}
+	if origin := mg.originOf(d); origin.Hash != "" && (own == nil || d.source.Name == "") {
+		if b, err := mg.syncer.Bundle(ctx, origin); err == nil {
+			return []*merge.Document{merge.DocumentOf(b)}, false
 		}
 	}
 	switch {
-	case own != nil && own.Seq > l.Version.Seq && !d.bundle.Partial: // this node has lost the plans since
-		return nil
 	case own != nil && !own.Unapplied:
-		return []*merge.Document{own.Document}
+		return []*merge.Document{own.Document}, false
 	case d.bundle.Partial && !d.altersObjects(l):
-		return []*merge.Document{{}}
+		return []*merge.Document{{}}, false
 	}
 	return mg.guessBases(l, d, list)
+}
+
+// originOf returns the plan that a document was exported from, or that a node's file was in a release without sources.
+func (mg *merger) originOf(d *submission) intent.PlanVersion {
+	for _, e := range slices.Backward(mg.history.Entries()) {
+		if d.source.Node == "" || e.Document != "" {
+			break
+		} else if e.By == byFile && !e.Superseded && (e.Standalone || e.Writer == d.source.Node) {
+			return e.Version()
+		}
+	}
+	return d.exported
 }
 
 // altersObjects reports whether a team's file differs from the plan in more than new objects.
@@ -41,42 +50,49 @@ func (d *submission) altersObjects(l *snapshot.Live) bool {
 
 // guessBases returns the documents that the first one of a source may descend from. Whatever it has in common
 // with one of them may be out of date, and is not applied.
-func (mg *merger) guessBases(l *snapshot.Live, d *submission, list *sources.List) (all []*merge.Document) {
+func (mg *merger) guessBases(l *snapshot.Live, d *submission, list *sources.List) (all []*merge.Document, unrelated bool) {
 	for _, s := range list.Sources {
 		if s.Overlaps(&d.source) {
 			all = append(all, s.Document)
 		}
 	}
-	past, complete := mg.pastPlans(l)
-	all = append(all, past...)
 	distances := map[*merge.Document]int{}
-	for _, base := range all {
-		distances[base] = d.source.Document.Distance(base)
+	distance := func(base *merge.Document) int {
+		if _, known := distances[base]; !known {
+			distances[base] = d.source.Document.Distance(base)
+		}
+		return distances[base]
 	}
-	nearest := slices.MinFunc(all, func(a, b *merge.Document) int { return cmp.Compare(distances[a], distances[b]) })
-	switch empty := (&merge.Document{}); {
-	case !complete && nearest == past[0]: // it may be much older, so every difference is a conflict
-		return append([]*merge.Document{empty}, all...)
-	case !complete, d.bundle.Partial: // any object may have been added since
-		all = append(all, empty)
+	past, complete := mg.searchHistory(l, distance)
+	all = append(all, past...)
+	nearest := slices.MinFunc(all, func(a, b *merge.Document) int { return cmp.Compare(distance(a), distance(b)) })
+	if !complete || d.bundle.Partial { // any object may have been added since
+		all = append(all, &merge.Document{})
 	}
-	return append([]*merge.Document{nearest}, all...)
+	return append([]*merge.Document{nearest}, all...), !complete && nearest == past[0]
 }
 
-// pastPlans returns the latest plans, oldest first and ending with the active one. complete is true if they
-// reach back to the first plan.
-func (mg *merger) pastPlans(l *snapshot.Live) (out []*merge.Document, complete bool) {
-	out, size := []*merge.Document{merge.DocumentOf(l.Bundle)}, 0
-	for i, e := range slices.Backward(mg.history.Changes()) {
-		if e.ByExternalDNS() && i > 0 { // the first plan shows what has been added since
-			continue
+// searchHistory returns plans from the whole history, oldest first. If there are many, it reads evenly spaced ones,
+// and then more around the nearest. complete is true if they reach back to the first plan.
+func (mg *merger) searchHistory(l *snapshot.Live, distance func(*merge.Document) int) (out []*merge.Document, complete bool) {
+	const bytesPerRound, minPerRound, maxPerRound = 16 << 20, 8, 64
+	perRound := min(max(bytesPerRound/l.Bundle.Size(), minPerRound), maxPerRound)
+	changes, entries := mg.history.Changes(), mg.history.Entries()
+	complete = len(entries) == 0 || entries[0].Parent.Hash == ""
+	nearest := len(changes)
+	found := map[int]*merge.Document{nearest: merge.DocumentOf(l.Bundle)} // by the index of the next change
+	for from, to, step := 0, len(changes), 0; step != 1; from, to = max(0, nearest-step), min(nearest+step, len(changes)) {
+		step = 1 + (to-from)/perRound
+		for i := from; i < to; i += step {
+			if plan, err := mg.history.Read(changes[i].Parent); err != nil {
+				complete = complete && i > 0
+			} else if found[i] = merge.DocumentOf(plan.Bundle); cmp.Or(distance(found[i])-distance(found[nearest]), i-nearest) < 0 {
+				nearest = i
+			}
 		}
-		parent, err := mg.history.Read(e.Parent)
-		if size += e.Bytes; err != nil || len(out) == maxPastPlans || size > maxPastBytes {
-			return out, false
-		}
-		out = slices.Insert(out, 0, merge.DocumentOf(parent.Bundle))
 	}
-	entries := mg.history.Entries()
-	return out, len(entries) == 0 || entries[0].Parent.Hash == ""
+	for _, i := range slices.Sorted(maps.Keys(found)) {
+		out = append(out, found[i])
+	}
+	return out, complete
 }

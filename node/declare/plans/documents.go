@@ -22,12 +22,11 @@ import (
 
 // merger merges documents into the active plan.
 type merger struct {
-	o        *Options
-	history  *planstore.History
-	syncer   *plansync.Syncer
-	sources  *sources.Store
-	owners   *Ownership
-	failures *Failures
+	o       *Options
+	history *planstore.History
+	syncer  *plansync.Syncer
+	sources *sources.Store
+	owners  *Ownership
 }
 
 // submission is a service document or a team's file that is about to be merged.
@@ -99,17 +98,17 @@ func (mg *merger) checkTeam(l *snapshot.Live, d *submission, profiles []string) 
 
 // merge sets d.result, unless there is no plan to keep anything of. profiles limits the author.
 func (mg *merger) merge(ctx context.Context, l *snapshot.Live, d *submission, profiles []string) {
-	replaces := l == nil || l.Provisional() || mg.failures.Refused()
-	if d.result = nil; d.bundle.Document == nil || replaces && !d.bundle.Partial {
+	if d.result = nil; d.bundle.Document == nil || l == nil || l.Provisional() && !d.bundle.Partial {
 		return
 	}
-	list, changes := mg.sources.List(), mg.history.Changes()
-	in := merge.Input{Bases: mg.bases(ctx, l, d, list), Document: d.bundle, Active: l.Bundle, Overwrite: d.overwrite}
+	list, changes := mg.sources.List().UpTo(l.Version.Seq), mg.history.Changes()
+	in := merge.Input{Document: d.bundle, Active: l.Bundle, Overwrite: d.overwrite}
+	in.Bases, in.Unrelated = mg.bases(ctx, l, d, list)
 	own := list.Find(d.source.Is)
-	in.ByKey = own != nil && own.Unapplied && len(in.Bases) > 0 && in.Bases[0] == own.Document // it was out of date
+	in.ByKey = own != nil && own.Unapplied && in.Bases[0] == own.Document // it was out of date
 	listed := mg.limitToScope(l, d, profiles, &in)
 	if d.knowsPlan {
-		in.Bases = slices.Insert(in.Bases, 0, merge.DocumentOf(l.Bundle))
+		in.Bases, in.Unrelated = slices.Insert(in.Bases, 0, merge.DocumentOf(l.Bundle)), false
 	} else if own == nil && slices.ContainsFunc(d.source.Objects, listed) { // two files must not replace each other's objects
 		in.Bases = slices.Insert(in.Bases, 0, &merge.Document{})
 	}
@@ -177,7 +176,8 @@ func (mg *merger) planFor(ctx context.Context, l *snapshot.Live, d *submission, 
 			d.name, describeDrift(changes, conflicts), strings.Join(objects, " "), strings.Join(objects, ","))
 	}
 	if drift := d.result.Drift; len(drift) > 0 {
-		p.notes = []string{fmt.Sprintf("kept what was changed outside %s: %s. For details, run: meridian plan diff FILE",
+		p.notes = []string{fmt.Sprintf("kept what was changed outside %s: %s. For details, run: meridian plan diff FILE. "+
+			"To make an object match the file, add --overwrite=OBJECT",
 			d.name, describeDrift(changes, drift))}
 	}
 	return d.result.Bundle()

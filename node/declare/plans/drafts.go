@@ -110,7 +110,7 @@ func (st *Status) CompareDocument(ctx context.Context, in api.Bundle, t api.Chan
 		return out, asInvalid(err)
 	}
 	if st.merger.merge(ctx, l, d, t.Profiles); d.result == nil {
-		return out, api.Errorf(api.Unavailable, "node %s does not serve the cluster's plan; use another node", st.o.Node)
+		return out, api.Errorf(api.Unavailable, "node %s has no committed plan yet; try again, or use another node", st.o.Node)
 	}
 	changes := st.history.Changes()
 	out = api.DocumentDiff{Version: planhead.ShowVersion(l.Version), Zone: l.Bundle.Decoded().Zone, Changes: d.result.Changes}

@@ -156,8 +156,8 @@ func (sf *serviceFile) adoptSource(b *configs.Bundle, seq uint64) {
 
 // isMerged reports whether a standalone node's saved plan has changes that its file may lack.
 func (sf *serviceFile) isMerged(saved *snapshot.Generation) bool {
-	if s := sf.merger.sources.List().Find((&sources.Source{Node: sf.o.Node}).Is); s != nil {
-		return s.Seq <= saved.Version.Seq && s.Hash != saved.Version.Hash
+	if s := sf.merger.sources.List().UpTo(saved.Version.Seq).Find((&sources.Source{Node: sf.o.Node}).Is); s != nil {
+		return s.Hash != saved.Version.Hash
 	}
 	return slices.ContainsFunc(sf.history.Entries(), func(e planstore.Entry) bool { return e.By != "" && e.By != byFile })
 }

@@ -123,7 +123,7 @@ func (ld *Loader) commitFile(ctx context.Context, before *snapshot.Live, b *conf
 	if p.bundle, err = ld.commits.merger.planFor(ctx, before, fileSubmission(ld.o, b), &p); err != nil {
 		return api.AnswerChanges{}, err
 	}
-	if p.changesNothing(before) && p.document.result != nil {
+	if p.changesNothing(before) && p.document.result != nil && !ld.failures.Refused() {
 		ld.commits.settle(before, p, before.Version)
 		ld.loads.WithLabelValues("unchanged").Inc()
 		return api.AnswerChanges{}, nil

@@ -83,8 +83,10 @@ func assemble(o *Options, loads *prometheus.CounterVec) *Plans {
 	pl.Ownership = &Ownership{o: o}
 	pl.Failures = &Failures{o: o, role: pl.Role}
 	merger := &merger{
-		o: o, history: history, syncer: pl.Syncer, owners: pl.Ownership, failures: pl.Failures,
-		sources: sources.New(sources.Options{State: o.State, Group: o.Group, Calls: o.RPC, Send: o.RPC.CallAlive, Primary: pl.otherPrimary}),
+		o: o, history: history, syncer: pl.Syncer, owners: pl.Ownership,
+		sources: sources.New(sources.Options{
+			State: o.State, Group: o.Group, Calls: o.RPC, Send: o.RPC.CallAlive, Primary: pl.otherPrimary,
+		}),
 	}
 	pl.file = &serviceFile{o: o, history: history, role: pl.Role, merger: merger}
 	peers := &peerCompiler{o: o, role: pl.Role}

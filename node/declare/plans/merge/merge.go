@@ -16,6 +16,8 @@ type Input struct {
 	// followed by the others. An object that Document has in common with any of them counts as unchanged.
 	Bases            []*Document
 	Document, Active *configs.Bundle
+	// Unrelated is true if Document may be older than all the Bases. Each of its changes is then a conflict.
+	Unrelated bool
 
 	// Overwrite names the objects for which Document takes precedence. See api.OverwriteAll.
 	Overwrite []string
@@ -251,7 +253,7 @@ func (r *Result) mergeText(name string, v versions[string]) string {
 	case listed && r.isNamed(api.OverwriteAll):
 	case slices.Contains(bases, v.document), r.repeatsMistake(name, v):
 		text = v.active
-	case v.active == v.bases[0]:
+	case v.active == v.bases[0] && !r.in.Unrelated:
 	case r.in.ByKey:
 		text = mergeKeys(v.bases[0], v.document, v.active)
 	case r.in.Corrects != nil && r.in.Corrects(name) && mergeKeys(v.bases[0], v.document, v.active) == v.document:

@@ -101,6 +101,11 @@ func (l *List) Find(meets func(*Source) bool) *Source {
 	return nil
 }
 
+// UpTo leaves out the documents that were applied after a plan, because a node can lose or refuse the later plans.
+func (l *List) UpTo(seq uint64) *List {
+	return &List{Sources: slices.DeleteFunc(slices.Clone(l.Sources), func(s *Source) bool { return s.Seq > seq })}
+}
+
 // With returns the list after a document has been applied. A team's file also replaces those that it contains
 // entirely, because they were renamed or joined.
 func (l *List) With(s *Source) *List {
@@ -172,7 +177,7 @@ func (st *Store) List() *List { return st.list.Load() }
 
 // Record remembers a document that has been applied. Calls must not overlap.
 func (st *Store) Record(s *Source) {
-	if old := st.List().Find(s.Is); old == nil || old.Hash != s.Hash || old.Unapplied != s.Unapplied {
+	if old := st.List().Find(s.Is); old == nil || old.Hash != s.Hash || old.Unapplied != s.Unapplied || old.Seq > s.Seq {
 		st.list.Store(st.List().With(s))
 		st.Wake()
 	}
@@ -220,7 +225,7 @@ func (st *Store) Sync(ctx context.Context) {
 	}
 	own := st.List()
 	theirs, err := st.fetch(ctx, primary, own)
-	if err == nil && theirs.Revision != own.Revision && theirs.Find(func(s *Source) bool { return s.Seq > seq }) == nil {
+	if err == nil && theirs.Revision != own.Revision && len(theirs.UpTo(seq).Sources) == len(theirs.Sources) {
 		st.list.CompareAndSwap(own, theirs)
 	}
 }
