@@ -66,7 +66,7 @@ func (r *routes) addPlan() {
 	add(r, spec{
 		method: http.MethodPost, path: "/v1/plan/check", id: "checkPlan", summary: "Validate a plan on all reachable nodes", role: api.Operator, large: true,
 		limited: checked,
-		detail: "Returns the plan's errors, the safety checks that would hold it, the overrides that would take precedence over its settings, and the changes to DNS answers. Nothing is applied.",
+		detail:  "Returns the plan's errors, the safety checks that would hold it, the overrides that would take precedence over its settings, and the changes to DNS answers. Nothing is applied.",
 	}, func(ctx context.Context, in *struct{ Body api.Bundle }) (api.PlanCheck, error) {
 		return plan.CheckPlan(ctx, in.Body, limitsOf(ctx))
 	})

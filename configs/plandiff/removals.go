@@ -237,5 +237,3 @@ func (s Compiled) removedCertificates(next Compiled) (out []Removal) {
 	}
 	return out
 }
-
-

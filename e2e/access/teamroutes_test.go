@@ -81,6 +81,8 @@ PUT /v1/plan?dryRun=true {"plan":PLAN}
 POST /v1/plan/check PLAN
 POST /v1/plan/dismiss {"version":"1"}
 POST /v1/plan/compare PLAN
+POST /v1/plan/rollback {"to":"1","reason":"test","bypass":["lockout"]}
+POST /v1/plan/undo {"change":"1","reason":"test","bypass":["lockout"]}
 GET /v1/profiles/shop
 PATCH /v1/profiles/shop {"profileStatus":"Disabled"}
 PATCH /v1/profiles/shop/activation {"location":"westus2"}

@@ -214,14 +214,14 @@ func terraformIdentity(t *testing.T, home string) {
 	newUserCLI(t).can(r.Server(), "plan history", pipeline, "workload:ci/github")
 }
 
-// terraformFileSource reads the DS record of a cluster whose plan it cannot change.
+// terraformFileSource adds a profile to a cluster whose primary applies its file, and reads the DS record.
 func terraformFileSource(t *testing.T, home string) {
 	c := harness.StartCluster(t, harness.ClusterOptions{
 		Regions: 2, Extra: "dnssec: {enabled: true, keyTTL: 1s, cacheTime: 1s, propagationDelay: 0s, checkInterval: 1s, ignoreUnreachableServers: true}\n",
 	})
 	r := c.Regions[0]
 	w := newWorkspace(t, home, teamResources, r.Server())
-	w.fails(tofuApply, "planSource: api")
+	w.succeeds(tofuApply)
 	w.edit("location =", "loaction =")
 	w.fails("validate", `Did you mean "location"`)
 

@@ -94,6 +94,7 @@ meridian token delete maintenance
 shows 3 meridian profile show contoso -o json --query ttl
 
 # From here on, the plan comes from the file, which is init's default.
+meridian plan apply three/service.yaml --overwrite --reason "the file wins"
 cp three/service.yaml three/westus2-1.yaml .
 NODE=westus2-1
 #run upgrading.md#upgrading

@@ -75,7 +75,7 @@ func (mg *merger) guessBases(l *snapshot.Live, d *submission, list *sources.List
 // searchHistory returns plans from the whole history, oldest first. If there are many, it reads evenly spaced ones,
 // and then more around the nearest. complete is true if they reach back to the first plan.
 func (mg *merger) searchHistory(l *snapshot.Live, distance func(*merge.Document) int) (out []*merge.Document, complete bool) {
-	const bytesPerRound, minPerRound, maxPerRound = 16 << 20, 8, 64
+	const bytesPerRound, minPerRound, maxPerRound = 16 << 20, 8, 256
 	perRound := min(max(bytesPerRound/l.Bundle.Size(), minPerRound), maxPerRound)
 	changes, entries := mg.history.Changes(), mg.history.Entries()
 	complete = len(entries) == 0 || entries[0].Parent.Hash == ""

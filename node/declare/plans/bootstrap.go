@@ -74,7 +74,7 @@ func (bs *Bootstrap) loadInitial() error {
 	if good != nil && good.Provisional() && !bs.o.Clustered { // a standalone node is its own primary
 		good = good.WithVersion(bs.role.NextVersion(), good.Source)
 	}
-	bs.replaced, bs.fileUnread = good, !bs.o.Clustered && (bs.file.known.Restored || good != nil && bs.file.isMerged(good))
+	bs.replaced, bs.fileUnread = good, !bs.o.Clustered && bs.file.needsMerge(good)
 	if good != nil && (bs.o.Clustered && bs.o.Heads.Known() || bs.fileUnread) {
 		// Plans.Follow or Plans.Start checks later whether the service document has changed.
 		bs.initial = Initial{Generation: good, Durable: bs.lastGood.Persist(good)}

@@ -70,10 +70,10 @@ func (ex *executor) handleChange(ctx context.Context, _ cluster.NodeID, o change
 
 // execute executes a change on the primary, or on the node that is being promoted.
 func (ex *executor) execute(ctx context.Context, o changeRequest) (api.Change, error) {
-	if o.Promote && o.To+o.Undo == "" {
-		return ex.submits.promote(ctx, o.Terms)
-	}
 	if o.Promote {
+		if o.To+o.Undo == "" {
+			return ex.submits.promote(ctx, o.Terms)
+		}
 		ex.syncer.SyncWith(ctx, ex.o.Members.Reachable())
 	}
 	l := ex.o.Publisher.Load()
@@ -83,12 +83,8 @@ func (ex *executor) execute(ctx context.Context, o changeRequest) (api.Change, e
 	if o.To == api.PreviousPlan {
 		return ex.undoLatest(ctx, l, o)
 	}
-	if o.To != "" { // the result may not have the hash that resolves a superseded plan
-		if past, err := ex.syncer.EntryNamed(ctx, o.To); err != nil && o.Bundle == nil {
-			return api.Change{}, err
-		} else if past.Superseded && !past.Resolved && len(o.Terms.Profiles) == 0 {
-			o.Dismiss = new(past.Branch())
-		}
+	if o.To != "" {
+		return ex.rollBack(ctx, o)
 	}
 	if e := o.Edit; e != nil && e.Remove != "" {
 		name := routing.LocationName(e.Remove)
@@ -101,6 +97,16 @@ func (ex *executor) execute(ctx context.Context, o changeRequest) (api.Change, e
 	}
 	if o.Resources != nil || o.Edit != nil {
 		return ex.submits.submitEdit(ctx, ex.proposalFor(ctx, o), o)
+	}
+	return ex.submits.submit(ctx, ex.proposalFor(ctx, o), o.Terms)
+}
+
+// rollBack also dismisses a superseded plan, because the result may not have the hash that resolves it.
+func (ex *executor) rollBack(ctx context.Context, o changeRequest) (api.Change, error) {
+	if past, err := ex.syncer.EntryNamed(ctx, o.To); err != nil && o.Bundle == nil {
+		return api.Change{}, err
+	} else if past.Superseded && !past.Resolved && len(o.Terms.Profiles) == 0 {
+		o.Dismiss = new(past.Branch())
 	}
 	return ex.submits.submit(ctx, ex.proposalFor(ctx, o), o.Terms)
 }

@@ -9,6 +9,7 @@ import (
 	"meridian/configs/yamldoc"
 	"meridian/node/base/members/rpc"
 	"meridian/node/base/planhead"
+	"meridian/node/declare/plans/merge"
 	"meridian/node/declare/plans/sources"
 	"meridian/node/state/safety"
 	"meridian/node/state/snapshot"
@@ -110,7 +111,7 @@ func (st *Status) CompareDocument(ctx context.Context, in api.Bundle, t api.Chan
 		return out, asInvalid(err)
 	}
 	if st.merger.merge(ctx, l, d, t.Profiles); d.result == nil {
-		return out, api.Errorf(api.Unavailable, "node %s has no committed plan yet; try again, or use another node", st.o.Node)
+		d.result = merge.Merge(merge.Input{Document: d.bundle, Active: l.Bundle})
 	}
 	changes := st.history.Changes()
 	out = api.DocumentDiff{Version: planhead.ShowVersion(l.Version), Zone: l.Bundle.Decoded().Zone, Changes: d.result.Changes}

@@ -154,8 +154,11 @@ func (sf *serviceFile) adoptSource(b *configs.Bundle, seq uint64) {
 	}
 }
 
-// isMerged reports whether a standalone node's saved plan has changes that its file may lack.
-func (sf *serviceFile) isMerged(saved *snapshot.Generation) bool {
+// needsMerge reports whether a standalone node's saved plan, which may be nil, has changes that its file may lack.
+func (sf *serviceFile) needsMerge(saved *snapshot.Generation) bool {
+	if sf.known.Restored || saved == nil {
+		return sf.known.Restored
+	}
 	if s := sf.merger.sources.List().UpTo(saved.Version.Seq).Find((&sources.Source{Node: sf.o.Node}).Is); s != nil {
 		return s.Hash != saved.Version.Hash
 	}

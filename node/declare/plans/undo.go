@@ -56,21 +56,8 @@ func (mg *merger) undo(ctx context.Context, l *snapshot.Live, id string, p *prop
 
 // rollBack returns an earlier plan, with the present objects of ExternalDNS and, for a team, of all others.
 func (mg *merger) rollBack(l *snapshot.Live, to *planstore.Plan, p *proposal) (*configs.Bundle, error) {
-	changes, external := mg.history.Changes(), externalDNSProfiles(l.Bundle, to.Bundle)
-	r := merge.Merge(merge.Input{Document: to.Bundle, Active: l.Bundle, Keep: func(c api.ObjectDiff) bool {
-		isOwn := mg.owners.isOwn
-		if strings.HasPrefix(c.Object, "file/") { // an unused one is dropped anyway
-			isOwn = mg.owners.mayChange
-		}
-		if len(p.profiles) > 0 && !isOwn(l, p.profiles, c.Object) {
-			return true
-		}
-		if name, isProfile := strings.CutPrefix(c.Object, "profile/"); isProfile && external[name] {
-			latest := changes.Of(c.Object)
-			return c.Action != "changed" || len(latest) == 0 || latest[0].ByExternalDNS()
-		}
-		return strings.HasPrefix(c.Object, "endpoint/") && strings.Contains(c.Object, "/"+externalDNSEndpoint)
-	}})
+	changes := mg.history.Changes()
+	r := merge.Merge(merge.Input{Document: to.Bundle, Active: l.Bundle, Keep: mg.keptByRollback(l, to.Bundle, p.profiles)})
 	var reverted []string
 	for _, e := range changes.After(to.Version.Seq) {
 		isReverted := func(c api.ObjectDiff) bool {
@@ -87,6 +74,24 @@ func (mg *merger) rollBack(l *snapshot.Live, to *planstore.Plan, p *proposal) (*
 	target, _ := mg.history.Find(to.Version)
 	p.revert(to.Version.Seq+1, target.Hash != "" && !target.Superseded && changes.IsRepair(to.Version.Seq, time.Now()))
 	return r.Bundle()
+}
+
+func (mg *merger) keptByRollback(l *snapshot.Live, to *configs.Bundle, profiles []string) func(api.ObjectDiff) bool {
+	changes, external := mg.history.Changes(), externalDNSProfiles(l.Bundle, to)
+	return func(c api.ObjectDiff) bool {
+		isOwn := mg.owners.isOwn
+		if strings.HasPrefix(c.Object, "file/") { // an unused one is dropped anyway
+			isOwn = mg.owners.mayChange
+		}
+		if len(profiles) > 0 && !isOwn(l, profiles, c.Object) {
+			return true
+		}
+		if name, isProfile := strings.CutPrefix(c.Object, "profile/"); isProfile && external[name] {
+			latest := changes.Of(c.Object)
+			return c.Action != "changed" || len(latest) == 0 || latest[0].ByExternalDNS()
+		}
+		return strings.HasPrefix(c.Object, "endpoint/") && strings.Contains(c.Object, "/"+externalDNSEndpoint)
+	}
 }
 
 const (
@@ -152,22 +157,18 @@ func (ex *executor) undoLatest(ctx context.Context, l *snapshot.Live, o changeRe
 	seen, _ := ex.merger.latestChange(l, o.Terms.Profiles)
 	p.urgent, p.amend = true, func(l *snapshot.Live, p *proposal) (*configs.Bundle, error) {
 		e, err := ex.merger.latestChange(l, o.Terms.Profiles)
-		advice := "To undo the change before it, run: meridian plan undo " + changeID(e.Version()) + " --reason WHY"
-		switch held, interrupted, by := ex.failures.held.Load(), lock.interrupted.Load(), lock.stopped.Load(); {
+		switch by := lock.stopped.Load(); {
 		case by != stopped && p.isShared() && (*by == byFile || *by == p.by || err != nil):
 			return nil, errTrialStopped
 		case by != stopped && p.isShared():
-			return nil, api.Errorf(api.Conflict, "nothing was undone, but a change by %s was stopped in its trial. %s",
-				api.DescribeCaller(*by), advice)
+			return nil, needsNoUndo("a change by "+api.DescribeCaller(*by)+" was stopped in its trial, so it needs no undo", e)
 		case err != nil:
 			return nil, err
 		case e.Seq != seen.Seq && p.term == 0:
 			return nil, api.Errorf(api.Precondition, "nothing was undone, because %s has just changed the plan", describeChange(e))
-		case p.isShared() && held != nil && !held.At.Before(e.At) && held.Version.Seq > e.Seq:
-			return nil, api.Errorf(api.Conflict, "the latest change was held, so it needs no undo. %s", advice)
-		case p.isShared() && interrupted != nil && interrupted.active == l.Version && time.Since(interrupted.at) < reactionTime:
-			return nil, api.Errorf(api.Conflict, "the trial of the latest change was interrupted, so it needs no undo "+
-				"unless it starts again. %s", advice)
+		}
+		if err := ex.checkLatestIsActive(l, e); err != nil && p.isShared() {
+			return nil, err
 		}
 		named := o
 		named.To, named.Undo = "", changeID(e.Version())
@@ -180,4 +181,20 @@ func (ex *executor) undoLatest(ctx context.Context, l *snapshot.Live, o changeRe
 		out.Noop = true
 	}
 	return out, err
+}
+
+// checkLatestIsActive fails if a change after e has not become active, because the caller probably means that one.
+func (ex *executor) checkLatestIsActive(l *snapshot.Live, e planstore.Entry) error {
+	switch held, interrupted := ex.failures.held.Load(), ex.submits.lock.interrupted.Load(); {
+	case held != nil && !held.At.Before(e.At) && held.Version.Seq > e.Seq:
+		return needsNoUndo("the latest change was held, so it needs no undo", e)
+	case interrupted != nil && interrupted.active == l.Version && time.Since(interrupted.at) < reactionTime:
+		return needsNoUndo("the trial of the latest change was interrupted, so it needs no undo unless it starts again", e)
+	}
+	return nil
+}
+
+func needsNoUndo(why string, earlier planstore.Entry) error {
+	return api.Errorf(api.Conflict, "%s. To undo the change before it, run: meridian plan undo %s --reason WHY",
+		why, changeID(earlier.Version()))
 }

@@ -153,7 +153,6 @@ func (r *writersRun) apply(w *documentWriter, before objectValues) (want objectV
 	return want
 }
 
-
 func (r *writersRun) history() []api.PlanEntry {
 	return must[[]api.PlanEntry](r.T)(r.plans().Archive.PlanHistory(r.Context(), 1000, nil))
 }
@@ -231,6 +230,27 @@ func TestFirstDocumentKeepsTheChangesOfOthers(t *testing.T) {
 	}
 }
 
+func TestFirstDocumentAfterALongHistory(t *testing.T) {
+	longtest.SkipUnderRace(t)
+	t.Parallel()
+	values := objectValues{"profile/p0": 1}
+	r := &writersRun{T: t, dir: newNodeDir(t, values.document(""))}
+	r.node = r.dir.start(t, nil)
+	for i := range 300 {
+		if values["recordSet/r0:TXT"] = 1 + i; i == 40 || i == 50 { // the file was deployed, and then p1 was retired
+			values["profile/p1"], values["profile/p2"] = (50-i)/10, 1
+		}
+		version := r.history()[0].Version
+		edit := api.Bundle{Document: values.document(""), Version: &version}
+		must[api.Change](t)(r.plans().Editor.PutPlan(t.Context(), edit, "", operatorTerms()))
+	}
+	file := objectValues{"profile/p0": 1, "profile/p1": 1, "profile/p2": 2, "recordSet/r0:TXT": 41}
+	must[api.Change](t)(r.send(&documentWriter{name: "git.yaml", file: file}, nil))
+	if values["profile/p2"] = 2; r.active().differences(values) != nil {
+		t.Errorf("got %v, want %v", r.active(), values)
+	}
+}
+
 func TestDocumentsAfterAnUndo(t *testing.T) {
 	t.Parallel()
 	first := objectValues{"profile/p0": 1}
@@ -254,6 +274,15 @@ func TestDocumentsAfterAnUndo(t *testing.T) {
 	must[api.Change](t)(r.send(file, nil))
 	if got := r.active(); got.differences(objectValues{"profile/p0": 4, "profile/p1": 4, "profile/p2": 3}) != nil {
 		t.Errorf("a whole correction: got %v", got)
+	}
+
+	team := operatorTerms()
+	team.Profiles = []string{"p2"}
+	_, err = r.plans().Editor.UndoChange(t.Context(), r.history()[0].Version.Text, team)
+	wantRefusal(t, "a team undoes the change of another", err, api.NotPermitted, "the objects of others")
+	must[api.Change](t)(r.plans().Editor.RollbackPlan(t.Context(), "2", team))
+	if got := r.active(); got.differences(objectValues{"profile/p0": 4, "profile/p1": 4, "profile/p2": 1}) != nil {
+		t.Errorf("a team's rollback: got %v, want only its own profile reverted", got)
 	}
 }
 

@@ -245,21 +245,7 @@ func (r *Result) mergeText(name string, v versions[string]) string {
 		return v.active
 	}
 	change := api.ObjectDiff{Object: name, Action: action(v.active, v.document), Document: v.document, Plan: v.active}
-	text, conflict, bases := v.document, false, v.bases[:max(1, len(r.in.Bases))]
-	switch listed := v.document != "" || !slices.Contains(bases, ""); {
-	case r.isNamed(name):
-	case r.in.Keep != nil && r.in.Keep(change):
-		text = v.active
-	case listed && r.isNamed(api.OverwriteAll):
-	case slices.Contains(bases, v.document), r.repeatsMistake(name, v):
-		text = v.active
-	case v.active == v.bases[0] && !r.in.Unrelated:
-	case r.in.ByKey:
-		text = mergeKeys(v.bases[0], v.document, v.active)
-	case r.in.Corrects != nil && r.in.Corrects(name) && mergeKeys(v.bases[0], v.document, v.active) == v.document:
-	default:
-		text, conflict = v.active, true
-	}
+	text, conflict := r.choose(change, v)
 	if text != v.active {
 		r.Changes = append(r.Changes, change)
 	}
@@ -268,6 +254,25 @@ func (r *Result) mergeText(name string, v versions[string]) string {
 		r.Drift = append(r.Drift, change)
 	}
 	return text
+}
+
+// choose has the rules for an object that differs between the document and the active plan.
+func (r *Result) choose(change api.ObjectDiff, v versions[string]) (text string, conflict bool) {
+	name, bases := change.Object, v.bases[:max(1, len(r.in.Bases))]
+	switch listed := v.document != "" || !slices.Contains(bases, ""); {
+	case r.isNamed(name):
+	case r.in.Keep != nil && r.in.Keep(change):
+		return v.active, false
+	case listed && r.isNamed(api.OverwriteAll):
+	case slices.Contains(bases, v.document), r.repeatsMistake(name, v):
+		return v.active, false
+	case v.active == v.bases[0] && !r.in.Unrelated:
+	case r.in.ByKey:
+		return mergeKeys(v.bases[0], v.document, v.active), false
+	case r.in.Corrects == nil || !r.in.Corrects(name) || mergeKeys(v.bases[0], v.document, v.active) != v.document:
+		return v.active, true
+	}
+	return v.document, false
 }
 
 func (r *Result) repeatsMistake(name string, v versions[string]) bool {
