@@ -37,6 +37,7 @@ type submission struct {
 	overwrite []string
 	exported  intent.PlanVersion // the plan that it was exported from, or zero
 	knowsPlan bool               // its author has read the active plan, so there are no conflicts
+	compared  bool               // it is only compared, which is worth looking for the objects that a team's file lacks
 	result    *merge.Result      // nil if it replaces the plan
 }
 
@@ -135,7 +136,7 @@ func (mg *merger) limitToScope(l *snapshot.Live, d *submission, profiles []strin
 	in.Keep = func(c api.ObjectDiff) bool { return c.Document == "" && (listed[c.Object] || isOthers(c.Object)) }
 	in.Covers = func(object string) bool {
 		if d.bundle.Partial {
-			return !listed[object] && mg.owners.index(l.Generation).Owns(own, object) && !isOthers(object)
+			return d.compared && !listed[object] && mg.owners.index(l.Generation).Owns(own, object) && !isOthers(object)
 		}
 		return !listed[object] && (teams == nil || !mg.owners.index(l.Generation).Owns(teams, object))
 	}

@@ -110,6 +110,7 @@ func (st *Status) CompareDocument(ctx context.Context, in api.Bundle, t api.Chan
 	if err != nil {
 		return out, asInvalid(err)
 	}
+	d.compared = true
 	if st.merger.merge(ctx, l, d, t.Profiles); d.result == nil {
 		d.result = merge.Merge(merge.Input{Document: d.bundle, Active: l.Bundle})
 	}

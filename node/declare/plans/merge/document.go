@@ -28,7 +28,14 @@ type Document struct {
 
 // DocumentOf returns the Document of a bundle that has no errors.
 func DocumentOf(b *configs.Bundle) *Document {
-	d := &Document{JSON: string(b.Document), Files: map[string]string{}, Zones: b.Zones(), Partial: b.Partial}
+	d := outlineOf(b)
+	d.JSON = string(b.Document)
+	return d
+}
+
+// outlineOf is DocumentOf without the JSON.
+func outlineOf(b *configs.Bundle) *Document {
+	d := &Document{Files: map[string]string{}, Zones: b.Zones(), Partial: b.Partial}
 	for _, f := range b.Files {
 		d.Files[f.Name] = fmt.Sprintf("%x", sha256.Sum256(f.Data))
 	}
@@ -85,18 +92,20 @@ type side struct {
 }
 
 func sideOf(d *Document) *side {
-	s := &side{Document: d}
-	s.sections, _ = yamldoc.SplitSections(d.JSON) // it is canonical or empty
+	sections, _ := yamldoc.SplitSections(d.JSON) // it is canonical or empty
+	return newSide(d, sections, nil)
+}
+
+func sideOfBundle(b *configs.Bundle) *side {
+	return newSide(outlineOf(b), slices.Clone(b.Sections()), b)
+}
+
+func newSide(d *Document, sections []yamldoc.Section, b *configs.Bundle) *side {
+	s := &side{Document: d, sections: sections, bundle: b}
 	s.zone = decode[string](s.text("zone"))
 	if d.Partial {
 		s.sections = slices.DeleteFunc(s.sections, func(s yamldoc.Section) bool { return !isIncludable(s.Key) })
 	}
-	return s
-}
-
-func sideOfBundle(b *configs.Bundle) *side {
-	s := sideOf(DocumentOf(b))
-	s.bundle = b
 	return s
 }
 

@@ -67,7 +67,11 @@ func (v versions[T]) all() []T { return append(slices.Clip(v.bases), v.document,
 
 // Merge applies the differences between the base and the document to the active plan.
 func Merge(in Input) *Result {
-	r := &Result{in: in, document: sideOfBundle(in.Document), active: sideOfBundle(in.Active), foreign: map[string]bool{}}
+	return mergeSides(in, sideOfBundle(in.Document), sideOfBundle(in.Active))
+}
+
+func mergeSides(in Input, document, active *side) *Result {
+	r := &Result{in: in, document: document, active: active, foreign: map[string]bool{}}
 	for _, d := range slices.Concat(in.Bases, in.Others) {
 		r.bases = append(r.bases, sideOf(d))
 	}
@@ -91,7 +95,26 @@ func Merge(in Input) *Result {
 
 // Changed lists the objects that differ between two plans.
 func Changed(before, after *configs.Bundle) []string {
-	return names(Merge(Input{Document: after, Active: before}).Changes)
+	a, b := sideOfBundle(after), sideOfBundle(before)
+	for i := range a.sections { // most entries of a long list stay where they are
+		j := slices.IndexFunc(b.sections, func(s yamldoc.Section) bool { return s.Key == a.sections[i].Key })
+		if j >= 0 && isIncludable(a.sections[i].Key) {
+			a.sections[i].Entries, b.sections[j].Entries = trimCommon(a.sections[i].Entries, b.sections[j].Entries,
+				func(x, y string) bool { return x == y })
+		}
+	}
+	return names(mergeSides(Input{Document: after, Active: before}, a, b).Changes)
+}
+
+// trimCommon removes the equal elements at the beginning and at the end of two lists.
+func trimCommon[T any](a, b []T, equal func(T, T) bool) (_, _ []T) {
+	for len(a) > 0 && len(b) > 0 && equal(a[0], b[0]) {
+		a, b = a[1:], b[1:]
+	}
+	for len(a) > 0 && len(b) > 0 && equal(a[len(a)-1], b[len(b)-1]) {
+		a, b = a[:len(a)-1], b[:len(b)-1]
+	}
+	return a, b
 }
 
 func names(all []api.ObjectDiff) (out []string) {

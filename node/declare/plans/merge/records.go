@@ -47,12 +47,7 @@ func differingNames(a, b []dnswire.Record) map[dnswire.Name]bool {
 	content := func(r dnswire.Record) dnswire.Record {
 		return dnswire.Record{Name: r.Name, Type: r.Type, TTL: r.TTL, Wire: r.Wire}
 	}
-	for len(a) > 0 && len(b) > 0 && content(a[0]) == content(b[0]) {
-		a, b = a[1:], b[1:]
-	}
-	for len(a) > 0 && len(b) > 0 && content(a[len(a)-1]) == content(b[len(b)-1]) {
-		a, b = a[:len(a)-1], b[:len(b)-1]
-	}
+	a, b = trimCommon(a, b, func(x, y dnswire.Record) bool { return content(x) == content(y) })
 	balance, names := map[dnswire.Record]int{}, map[dnswire.Name]bool{}
 	for _, r := range a {
 		balance[content(r)]++

@@ -32,7 +32,7 @@ func (r *Result) Hide(isHidden func(object string) bool) {
 func (r *Result) Bundle() (*configs.Bundle, error) {
 	isDocument := len(r.Drift)+len(r.foreign) == 0 && !r.document.Partial
 	switch {
-	case isDocument && (len(r.Changes) > 0 || r.active.JSON == r.bases[0].JSON):
+	case isDocument && (len(r.Changes) > 0 || r.bases[0] == r.active || string(r.in.Active.Document) == r.bases[0].JSON):
 		return r.in.Document, nil
 	case len(r.Changes) == 0:
 		return r.in.Active, nil
