@@ -80,3 +80,4 @@ access:
       issuer: https://ci.example.com
       audience: prod
       rules: [{claims: {sub: [pay]}, role: admin, profiles: [pay], allowedAddresses: [10.1.0.0/16]}]
+services: [{name: short, backends: [{region: West US, url: "http://192.0.2.7"}]}]

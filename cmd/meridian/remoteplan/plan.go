@@ -57,6 +57,9 @@ func Read(file string) (api.Bundle, error) {
 		return api.Bundle{}, err
 	}
 	out := api.Bundle{Name: "service.json", Document: string(b.AsSubmitted()), Source: filepath.Base(file)}
+	if b.Partial {
+		out.Source = cmp.Or(pathInRepository(file), out.Source)
+	}
 	if data, err := os.ReadFile(versionFile(file)); err == nil {
 		var m exportMark
 		if err := json.Unmarshal(data, &m); err != nil {
@@ -74,6 +77,17 @@ func Read(file string) (api.Bundle, error) {
 		out.Source = ""
 	}
 	return out, nil
+}
+
+// pathInRepository returns the path of a file from the root of its Git repository, or "" if it is not in one.
+func pathInRepository(file string) string {
+	file, _ = filepath.Abs(file) // it has been read
+	for dir := filepath.Dir(file); dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if _, err := os.Lstat(filepath.Join(dir, ".git")); err == nil {
+			return filepath.ToSlash(file[len(dir)+1:])
+		}
+	}
+	return ""
 }
 
 // versionFile returns the name of the file that says from which plan a document was exported.

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"meridian/admin/api"
 	"meridian/cluster/intent"
 	"meridian/node/declare/plans/merge"
 	"meridian/node/declare/plans/sources"
@@ -23,7 +24,7 @@ func (mg *merger) bases(ctx context.Context, l *snapshot.Live, d *submission, li
 	switch {
 	case own != nil && !own.Unapplied:
 		return []*merge.Document{own.Document}, false
-	case d.bundle.Partial && !d.altersObjects(l):
+	case d.bundle.Partial && !mg.touchesKnownObjects(l, d):
 		return []*merge.Document{{}}, false
 	}
 	return mg.guessBases(l, d, list)
@@ -41,11 +42,12 @@ func (mg *merger) originOf(d *submission) intent.PlanVersion {
 	return d.exported
 }
 
-// altersObjects reports whether a team's file differs from the plan in more than new objects.
-func (d *submission) altersObjects(l *snapshot.Live) bool {
+// touchesKnownObjects reports whether a team's file differs from the plan in more than objects that are entirely new.
+func (mg *merger) touchesKnownObjects(l *snapshot.Live, d *submission) bool {
 	none := func(string) bool { return false }
 	r := merge.Merge(merge.Input{Bases: []*merge.Document{{}}, Document: d.bundle, Active: l.Bundle, Covers: none})
-	return len(r.Drift) > 0
+	changes := mg.history.Changes()
+	return len(r.Drift) > 0 || slices.ContainsFunc(r.Changes, func(c api.ObjectDiff) bool { return len(changes.Of(c.Object)) > 0 })
 }
 
 // guessBases returns the documents that the first one of a source may descend from. Whatever it has in common

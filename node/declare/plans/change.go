@@ -197,7 +197,7 @@ func (ex *executor) requestedBundle(ctx context.Context, l *snapshot.Live, o cha
 	return b, nil
 }
 
-// document returns the document of a request. A copy of this node's file stands for that file, so that
+// document returns the document of a request. A copy of this node's rejected file stands for it, so that
 // an operator can apply it with --bypass or --overwrite.
 func (ex *executor) document(l *snapshot.Live, o changeRequest) (*submission, error) {
 	d, err := ex.merger.parse(l, *o.Bundle, o.Terms)
@@ -206,11 +206,10 @@ func (ex *executor) document(l *snapshot.Live, o changeRequest) (*submission, er
 	}
 	// The command line of release 0.6.0 sends a version that it has not read, but always a name.
 	if d.knowsPlan = o.IfMatch != "" && o.Bundle.Name == "" && !d.bundle.Partial; d.bundle.Partial || ex.file.source() != "file" ||
-		d.source.Node != "" {
+		d.source.Node != "" || l.Rejected == "" {
 		return d, nil
 	}
-	isNew := ex.merger.sources.List().Find(d.source.Is) == nil
-	if hash, _ := ex.file.hash(); hash != "" && hash == d.bundle.Hash && (isNew || l.Rejected != "") {
+	if hash, _ := ex.file.hash(); hash != "" && hash == d.bundle.Hash {
 		d.source = fileSubmission(ex.o, d.bundle).source
 	}
 	return d, nil

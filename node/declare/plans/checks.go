@@ -36,12 +36,11 @@ func (ck *checker) check(ctx context.Context, before *snapshot.Live, g *snapshot
 ) (held *HeldPlan, running map[cluster.NodeID]bool) {
 	running = ck.peers.rollCall(ctx) // first, because the safety checks send the plan to other nodes too
 	held = &HeldPlan{At: time.Now(), Version: g.Version}
-	if reached, all := reachedLocations(ck.o, running); all >= 3 && 2*reached < all && before != nil && !before.Provisional() &&
-		!slices.Contains(bypass, catalogue.CheckMajority) {
-		held.Dangers = []safety.Violation{{Rule: catalogue.CheckMajority, Text: minorityText(ck.o, reached, all)}}
-		return held, running
-	}
 	held.Dangers = ck.runSafetyChecks(ctx, before, g, bypass, dryRun)
+	if reached, all := reachedLocations(ck.o, running); all >= 3 && 2*reached < all && before != nil && !before.Provisional() {
+		minority := []safety.Violation{{Rule: catalogue.CheckMajority, Text: minorityText(ck.o, reached, all)}}
+		held.Dangers = append(held.Dangers, exceptBypassed(minority, bypass)...)
+	}
 	if len(held.Dangers) > 0 && !dryRun {
 		return held, running
 	}

@@ -1,6 +1,9 @@
 package plans
 
 import (
+	"slices"
+
+	"meridian/admin/api"
 	"meridian/node/declare/plans/merge"
 	"meridian/node/declare/plans/planstore"
 	"meridian/node/declare/plans/sources"
@@ -44,7 +47,7 @@ func (d *submission) followUndos(list *sources.List, changes planstore.Changes, 
 // refusePartialRedo reports conflicts if d corrects one object of an undone change, and leaves others as they were
 // in that change. Applying only the correction would give a plan that nobody has written.
 func (d *submission) refusePartialRedo(changes planstore.Changes) {
-	if len(d.result.Drift) == 0 {
+	if len(d.result.Drift) == 0 || slices.Contains(d.overwrite, api.OverwriteAll) {
 		return
 	}
 	redone := map[uint64]bool{}

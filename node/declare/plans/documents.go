@@ -36,7 +36,7 @@ type submission struct {
 	source    sources.Source // without a name, it is not remembered
 	overwrite []string
 	exported  intent.PlanVersion // the plan that it was exported from, or zero
-	knowsPlan bool               // its author has read the active plan, so there are no conflicts
+	knowsPlan bool               // its author has read the active plan, so it replaces that like a rollback
 	compared  bool               // it is only compared, which is worth looking for the objects that a team's file lacks
 	result    *merge.Result      // nil if it replaces the plan
 }
@@ -63,7 +63,7 @@ func (mg *merger) parse(l *snapshot.Live, in api.Bundle, t api.ChangeOptions) (*
 	if b.Document == nil && (b.Partial || len(t.Profiles) > 0) {
 		return nil, b.Err()
 	}
-	d := newSubmission(b, cmp.Or(in.Source, in.Name, defaultDocumentName), "")
+	d := newSubmission(b, cmp.Or(in.Source, in.Name, "the request"), "")
 	if node, isFile := strings.CutPrefix(in.Source, sources.NodePrefix); isFile && !b.Partial {
 		d = newSubmission(b, cmp.Or(in.Name, defaultDocumentName), node)
 	} else if v := in.Version; v != nil && !b.Partial {
@@ -106,10 +106,13 @@ func (mg *merger) merge(ctx context.Context, l *snapshot.Live, d *submission, pr
 	in := merge.Input{Document: d.bundle, Active: l.Bundle, Overwrite: d.overwrite}
 	in.Bases, in.Unrelated = mg.bases(ctx, l, d, list)
 	own := list.Find(d.source.Is)
-	in.ByKey = own != nil && own.Unapplied && in.Bases[0] == own.Document // it was out of date
+	if in.ByKey = own != nil && own.Unapplied && in.Bases[0] == own.Document; in.ByKey { // an outdated file was edited
+		in.Bases = in.Bases[:1]
+	}
 	listed := mg.limitToScope(l, d, profiles, &in)
 	if d.knowsPlan {
-		in.Bases, in.Unrelated = slices.Insert(in.Bases, 0, merge.DocumentOf(l.Bundle)), false
+		in.Bases, in.Unrelated, in.Keep = []*merge.Document{merge.DocumentOf(l.Bundle)}, false, mg.keptByRollback(l, d.bundle, nil)
+		in.Covers = nil
 	} else if own == nil && slices.ContainsFunc(d.source.Objects, listed) { // two files must not replace each other's objects
 		in.Bases = slices.Insert(in.Bases, 0, &merge.Document{})
 	}

@@ -149,7 +149,7 @@ func (sf *serviceFile) adopt(term, seq uint64) {
 func (sf *serviceFile) adoptSource(b *configs.Bundle, seq uint64) {
 	d := fileSubmission(sf.o, b)
 	if s := sf.merger.sources.List().Find(d.source.Is); s == nil || s.Hash != b.Hash {
-		d.source.Unapplied = true
+		d.source.Unapplied = !sf.wasApplied(b.Hash)
 		sf.merger.record(d, seq)
 	}
 }
@@ -159,8 +159,9 @@ func (sf *serviceFile) needsMerge(saved *snapshot.Generation) bool {
 	if sf.known.Restored || saved == nil {
 		return sf.known.Restored
 	}
-	if s := sf.merger.sources.List().UpTo(saved.Version.Seq).Find((&sources.Source{Node: sf.o.Node}).Is); s != nil {
-		return s.Hash != saved.Version.Hash
+	list := sf.merger.sources.List().UpTo(saved.Version.Seq)
+	if s := list.Find((&sources.Source{Node: sf.o.Node}).Is); s != nil {
+		return s.Hash != saved.Version.Hash || len(list.Sources) > 1
 	}
 	return slices.ContainsFunc(sf.history.Entries(), func(e planstore.Entry) bool { return e.By != "" && e.By != byFile })
 }

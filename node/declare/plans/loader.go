@@ -123,6 +123,9 @@ func (ld *Loader) commitFile(ctx context.Context, before *snapshot.Live, b *conf
 	if p.bundle, err = ld.commits.merger.planFor(ctx, before, fileSubmission(ld.o, b), &p); err != nil {
 		return api.AnswerChanges{}, err
 	}
+	if len(p.notes) > 0 {
+		ld.o.Logger.Info("service document merged", "file", ld.o.File, "note", p.notes[0])
+	}
 	if p.changesNothing(before) && p.document.result != nil && !ld.failures.Refused() {
 		ld.commits.settle(before, p, before.Version)
 		ld.loads.WithLabelValues("unchanged").Inc()

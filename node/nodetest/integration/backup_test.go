@@ -56,7 +56,7 @@ func TestRestoreAfterTotalLoss(t *testing.T) {
 		c.up(t, r)
 	}
 	c.awaitReachable(t)
-	wait(t, "the old file is reported", func() bool { return hasEvent(us.Node, "plan_file_ignored", "until it changes") })
+	wait(t, "the old file is reported", func() bool { return hasEvent(us.Node, "plan_file_ignored", "only what you edit") })
 	c.allServe(t, "192.0.2.2")
 	for _, r := range c.list {
 		wait(t, r.name+" has the records and one primary", func() bool {

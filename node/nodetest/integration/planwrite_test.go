@@ -85,11 +85,15 @@ func (r *member) plan(t *testing.T) api.PlanState {
 	return must[api.PlanState](t)(r.Node.Declare.Plans.Status.Plan(t.Context()))
 }
 
+func overwriting(document string) api.Bundle {
+	return api.Bundle{Document: document, Overwrite: []string{api.OverwriteAll}}
+}
+
 // put submits the plan with old replaced by next.
 func (r *member) put(t *testing.T, match, old, next string, terms api.ChangeOptions) (api.Change, error) {
 	t.Helper()
 	r.awaitNoSuspects(t)
-	return r.Node.Declare.Plans.Editor.PutPlan(t.Context(), api.Bundle{Document: strings.Replace(threePlaces, old, next, 1)}, match, terms)
+	return r.Node.Declare.Plans.Editor.PutPlan(t.Context(), overwriting(strings.Replace(threePlaces, old, next, 1)), match, terms)
 }
 
 // testFirstPlan checks that both nodes serve the first node's file.
@@ -186,7 +190,7 @@ func testSafetyChecks(t *testing.T, c *regionSet) {
 	} {
 		before := writer.seq()
 		check := must[api.PlanCheck](t)(writer.Node.Declare.Plans.Status.CheckPlan(t.Context(),
-			api.Bundle{Document: strings.Replace(threePlaces, tt.old, tt.next, 1)}, api.ChangeOptions{}))
+			overwriting(strings.Replace(threePlaces, tt.old, tt.next, 1)), api.ChangeOptions{}))
 		if check.OK || !slices.ContainsFunc(check.Rules, func(s string) bool { return strings.HasPrefix(s, tt.rule) }) {
 			t.Errorf("%s: check says %+v", tt.rule, check)
 		}
@@ -200,14 +204,14 @@ func testSafetyChecks(t *testing.T, c *regionSet) {
 	terms := operatorTerms()
 	terms.Bypass = []string{catalogue.CheckShift}
 	two := strings.NewReplacer("name: Japan East,", "name: Japan East, disableGateway: true,", "minEnabledLocations: 1", "minEnabledLocations: 2").Replace(threePlaces)
-	_, err := writer.Node.Declare.Plans.Editor.PutPlan(t.Context(), api.Bundle{Document: two}, "", terms)
+	_, err := writer.Node.Declare.Plans.Editor.PutPlan(t.Context(), overwriting(two), "", terms)
 	wantRefusal(t, "fewer than the minimum", err, api.Conflict, catalogue.CheckMinEnabled)
 	terms.Bypass = []string{catalogue.CheckShift, catalogue.CheckMinEnabled, catalogue.CheckExclusion}
-	if _, err = writer.Node.Declare.Plans.Editor.PutPlan(t.Context(), api.Bundle{Document: two}, "", terms); err != nil {
+	if _, err = writer.Node.Declare.Plans.Editor.PutPlan(t.Context(), overwriting(two), "", terms); err != nil {
 		t.Errorf("bypassed: got %v", err)
 	}
 	if _, err = writer.Node.Declare.Plans.Editor.PutPlan(t.Context(),
-		api.Bundle{Document: strings.ReplaceAll(two, "192.0.2.10", "192.0.2.17")}, "", operatorTerms()); err != nil {
+		overwriting(strings.ReplaceAll(two, "192.0.2.10", "192.0.2.17")), "", operatorTerms()); err != nil {
 		t.Errorf("a plan that leaves no fewer than there were: got %v", err)
 	}
 	terms.Bypass = []string{catalogue.CheckDegraded}
@@ -372,8 +376,7 @@ func TestPromoteOverRefusedPlan(t *testing.T) {
 	}
 }
 
-// TestPlanByFile checks that only the first node's file defines the plan, even after another node
-// is promoted.
+// TestPlanByFile checks that the primary's file is applied, and no longer once another node is promoted.
 func TestPlanByFile(t *testing.T) {
 	longtest.MarkUnlessRace(t)
 	t.Parallel()
@@ -382,8 +385,6 @@ func TestPlanByFile(t *testing.T) {
 	us, eu := c.list[0], c.list[1]
 	us.files.write(t, "service.yaml", strings.ReplaceAll(threePlaces, "192.0.2.10", "192.0.2.11"))
 	wait(t, "the second plan at both", func() bool { return us.seq() == 2 && eu.seq() == 2 })
-	_, err := eu.put(t, "", "192.0.2.10", "192.0.2.12", operatorTerms())
-	wantRefusal(t, "a plan by the API", err, api.Conflict, "service.yaml")
 	us.files.write(t, "service.yaml", strings.ReplaceAll(threePlaces, "zone: gtm.test", "zone: ..."))
 	wait(t, "the bad file", func() bool { return hasEvent(us.Node, "plan_rejected", "service.yaml") })
 	wait(t, "the bad file at the other node", func() bool {

@@ -87,7 +87,7 @@ func TestUnchangedFileIsNotProposed(t *testing.T) {
 		t.Helper()
 		seq := r.seq()
 		restart(r, whileStopped)
-		wait(t, r.name+" reads its file", func() bool { return r.seq() != seq || hasEvent(r.Node, "plan_file_ignored", "until it changes") })
+		wait(t, r.name+" reads its file", func() bool { return r.seq() != seq || hasEvent(r.Node, "plan_file_ignored", "only what you edit") })
 		must[api.AnswerChanges](t)(r.Reload(t.Context())) // as on SIGHUP
 		if r.seq() != seq || r.shop(t) != address {
 			t.Fatalf("%s: got plan %d with %s, want plan %d with %s", r.name, r.seq(), r.shop(t), seq, address)
@@ -117,14 +117,10 @@ func TestUnchangedFileIsNotProposed(t *testing.T) {
 	c.allServe(t, "192.0.2.1")
 
 	promoteWithWarning(t, us, "us-1", "plan_file_differs")
-	staysAt(us, "192.0.2.1", func() {})
-	_, err := us.apply(t, "192.0.2.7", noWait())
-	wantRefusal(t, "a document other than the file", err, api.Conflict, "planSource: file")
-	must[api.Change](t)(us.apply(t, "192.0.2.2", noWait()))
-	c.allServe(t, "192.0.2.2")
-	if got := statusOf(t, us.Node, "plan_file_ignored"); got != "" {
-		t.Errorf("after the file was applied: got the problem %q", got)
-	}
+	restart(us, func() {})
+	us.files.write(t, "service.yaml", shopPlan("192.0.2.2")+"nameServerTTL: 2h\n")
+	wait(t, "the other edit", func() bool { return us.State.Publisher.Load().Bundle.Section("nameServerTTL") != "" })
+	c.allServe(t, "192.0.2.1")
 }
 
 // promoteWithoutProtection promotes eu-1, which has missed the plan that protects an API. us-1 is left down.
@@ -371,5 +367,8 @@ func TestPromotedNodeWithoutDocumentAcceptsPlans(t *testing.T) {
 	wait(t, "jp-1 names the file", func() bool { p := jp.plan(t); return p.Source == "file" && p.File == us.files.path("service.yaml") })
 	c.allServe(t, "192.0.2.2")
 	us.files.write(t, "service.yaml", shopPlan("192.0.2.3"))
+	wait(t, "the conflict with the other edit", func() bool { return strings.Contains(statusOf(t, us.Node, "plan_rejected"), "--overwrite") })
+	resolved := api.Bundle{Document: shopPlan("192.0.2.3"), Overwrite: []string{api.OverwriteAll}}
+	must[api.Change](t)(jp.Declare.Plans.Editor.PutPlan(t.Context(), resolved, "", noWait()))
 	c.allServe(t, "192.0.2.3")
 }

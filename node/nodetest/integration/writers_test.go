@@ -251,6 +251,28 @@ func TestFirstDocumentAfterALongHistory(t *testing.T) {
 	}
 }
 
+func TestTeamFileAfterOthersChanges(t *testing.T) {
+	t.Parallel()
+	r := &writersRun{T: t, dir: newNodeDir(t, objectValues{}.document(""))}
+	r.node = r.dir.start(t, nil)
+	both := objectValues{"profile/pay1": 1, "profile/pay2": 1}
+	r.apply(&documentWriter{"pay.yaml", "pay", objectValues{}, both}, objectValues{})
+
+	narrower := operatorTerms()
+	narrower.Profiles = []string{"pay", "pay1"}
+	file := api.Bundle{Name: "pay.yaml", Document: objectValues{"profile/pay1": 1}.document("pay")}
+	diff := must[api.DocumentDiff](t)(r.plans().Status.CompareDocument(t.Context(), file, narrower))
+	if strings.Contains(fmt.Sprint(diff), "pay2") {
+		t.Errorf("got %+v, want nothing about the profile that the team has lost", diff)
+	}
+
+	deletion := []api.ResourceChange{{Action: api.ActionDelete, Kind: "profile", Name: "pay2"}}
+	must[api.Change](t)(r.plans().Editor.EditResources(t.Context(), api.ResourceEdit{Changes: deletion}, operatorTerms()))
+	if c := must[api.Change](t)(r.send(&documentWriter{name: "renamed.yaml", team: "pay", file: both}, nil)); !c.Noop {
+		t.Errorf("a renamed file: got %v, want the deleted profile to stay deleted", r.active())
+	}
+}
+
 func TestDocumentsAfterAnUndo(t *testing.T) {
 	t.Parallel()
 	first := objectValues{"profile/p0": 1}
@@ -305,7 +327,6 @@ func TestWritersKeepEachOthersChanges(t *testing.T) {
 				{"service.yaml", "pay", objectValues{}, objectValues{}},
 				{"service.yaml", "shop", objectValues{}, objectValues{}},
 			}
-			writers[1].file["profile/p2"] = 1 // otherwise it would stand for the node's file
 			for _, w := range writers {
 				r.apply(w, r.active())
 			}

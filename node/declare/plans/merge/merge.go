@@ -23,7 +23,7 @@ type Input struct {
 	Overwrite []string
 	// Keep reports whether a change must be left out.
 	Keep func(api.ObjectDiff) bool
-	// ByKey merges an object key by key instead of reporting a conflict.
+	// ByKey merges an object key by key instead of reporting a conflict, if all sides have it as a mapping.
 	ByKey bool
 	// Corrects reports whether Document may replace an object without a conflict, provided that it has itself changed
 	// all the keys in which the active plan differs from the base.
@@ -157,7 +157,8 @@ func (r *Result) mergeTopLevel(key string) []object {
 // mergeCovered leaves alone the top-level objects that are no concern of the document.
 func (r *Result) mergeCovered(name string, v versions[string]) string {
 	wasListed := v.bases[0] != "" && r.bases[0].Partial == r.document.Partial
-	if v.document == "" && !wasListed && !r.isNamed(name) && r.in.Covers != nil && !r.in.Covers(name) {
+	if v.document == "" && !r.isNamed(name) && r.in.Covers != nil &&
+		(!wasListed && !r.in.Covers(name) || r.in.Keep != nil && r.in.Keep(api.ObjectDiff{Object: name, Action: "removed"})) {
 		r.foreign[name] = true
 		return v.active
 	}
@@ -290,7 +291,7 @@ func (r *Result) choose(change api.ObjectDiff, v versions[string]) (text string,
 	case slices.Contains(bases, v.document), r.repeatsMistake(name, v):
 		return v.active, false
 	case v.active == v.bases[0] && !r.in.Unrelated:
-	case r.in.ByKey:
+	case r.in.ByKey && areMappings(v.bases[0], v.document, v.active):
 		return mergeKeys(v.bases[0], v.document, v.active), false
 	case r.in.Corrects == nil || !r.in.Corrects(name) || mergeKeys(v.bases[0], v.document, v.active) != v.document:
 		return v.active, true
@@ -304,6 +305,10 @@ func (r *Result) repeatsMistake(name string, v versions[string]) bool {
 	}
 	i := slices.Index(r.in.Others, r.in.Undone(name))
 	return i >= 0 && v.bases[len(r.in.Bases)+i] == v.document
+}
+
+func areMappings(texts ...string) bool {
+	return !slices.ContainsFunc(texts, func(text string) bool { return !strings.HasPrefix(text, "{") })
 }
 
 func action(before, after string) string {
