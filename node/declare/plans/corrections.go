@@ -2,6 +2,8 @@ package plans
 
 import (
 	"slices"
+	"strconv"
+	"strings"
 
 	"meridian/admin/api"
 	"meridian/node/declare/plans/merge"
@@ -42,6 +44,24 @@ func (d *submission) followUndos(list *sources.List, changes planstore.Changes, 
 		}
 		return nil
 	}
+}
+
+// usersOfCorrectedFiles lists the objects that lost a file in an undo, if d has a corrected version of that file.
+// The correction would have no effect without them.
+func (d *submission) usersOfCorrectedFiles(changes planstore.Changes) (objects []string) {
+	for _, c := range d.result.Changes {
+		name, isFile := strings.CutPrefix(c.Object, "file/")
+		for i := 0; isFile && c.Plan == "" && i < len(d.result.Drift); i++ {
+			drift := d.result.Drift[i]
+			if !strings.Contains(drift.Document, strconv.Quote(name)) {
+				continue
+			}
+			if label, undo := latestAuthor(changes, drift.Object); undo != 0 && label == d.label() {
+				objects = append(objects, drift.Object)
+			}
+		}
+	}
+	return objects
 }
 
 // refusePartialRedo reports conflicts if d corrects one object of an undone change, and leaves others as they were

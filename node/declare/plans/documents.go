@@ -118,6 +118,10 @@ func (mg *merger) merge(ctx context.Context, l *snapshot.Live, d *submission, pr
 	}
 	d.followUndos(list, changes, &in)
 	d.result = merge.Merge(in)
+	if users := d.usersOfCorrectedFiles(changes); len(users) > 0 {
+		in.Overwrite = slices.Concat(in.Overwrite, users)
+		d.result = merge.Merge(in)
+	}
 	d.refusePartialRedo(changes)
 	d.result.Hide(func(object string) bool { return len(profiles) > 0 && !mg.owners.mayList(l, profiles, object) })
 }
