@@ -85,7 +85,7 @@ const laterAPI = "added-later"
 func (c *cluster) documentWith(api string) string {
 	return strings.Replace(c.document, "\napis:\n", "\napis:\n"+
 		"  - {name: private, path: "+protectedPath+", backend: nearest, subscriptionRequired: true}\n"+
-		"  - {name: "+api+", path: /unused, backend: nearest}\n", 1)
+		"  - {name: "+api+", path: /"+api+", backend: nearest}\n", 1)
 }
 
 // editPlan writes documentWith(api) to the first node's file, and waits for all nodes.

@@ -569,6 +569,8 @@ func TestRebuiltLocationsWaitForTheWitness(t *testing.T) {
 			a.start(region)
 		}
 		a.expect("rebuild without the witness", 2*time.Minute, "1?")
+		a.editDocument("\nprofiles:\n", "\nnameServerTTL: 2h\nprofiles:\n")
+		a.expect("a change of the plan", time.Minute, "")
 		a.expectAdvice(standbyRegion, "meridian profile activate www LOCATION")
 	})
 }

@@ -29,7 +29,8 @@ type Election struct {
 	lapsed            []routing.ProfileName // see findLapsed
 	leaving           bool
 	incomplete        bool      // it knows fewer nodes than expected
-	lone              bool      // those are also all in its own location, or the cluster may be new
+	mayBeNew          bool      // it has done so ever since it had profiles in the first plan
+	lone              bool      // that, or the nodes that it knows are all in its own location
 	settled           bool      // see Settled
 	byMajority        bool      // of state
 	majorityAt        time.Time // when this node last got a lease after having none
@@ -104,7 +105,8 @@ func (e *Election) Step(in *Input) map[routing.ProfileName]Result {
 	e.setMembers(in.Members)
 	e.incomplete = len(e.members) < in.ExpectedNodes
 	elsewhere := func(m Member) bool { return m.Location != e.self.Location }
-	e.lone = e.incomplete && (in.FirstPlan || !e.anyMember(elsewhere))
+	e.mayBeNew = e.incomplete && (e.mayBeNew || in.FirstPlan && len(in.Views) > 0)
+	e.lone = e.mayBeNew || e.incomplete && !e.anyMember(elsewhere)
 	e.advanceTo(in.Replica.State)
 	if r := &in.Replica; r.State.Group == e.state.Group && e.state.Index >= r.ReadIndex {
 		e.leaseUntil = latest(e.leaseUntil, r.LeaseUntil)
