@@ -66,7 +66,8 @@ func (r *routes) addPlan() {
 	add(r, spec{
 		method: http.MethodPost, path: "/v1/plan/check", id: "checkPlan", summary: "Validate a plan on all reachable nodes", role: api.Operator, large: true,
 		limited: checked,
-		detail:  "Returns the plan's errors, the safety checks that would hold it, the overrides that would take precedence over its settings, and the changes to DNS answers. Nothing is applied.",
+		detail: "Returns the plan's errors, the safety checks that would hold it, " +
+			"the overrides that would take precedence over its settings, and the changes to DNS answers. Nothing is applied.",
 	}, func(ctx context.Context, in *struct{ Body api.Bundle }) (api.PlanCheck, error) {
 		return plan.CheckPlan(ctx, in.Body, limitsOf(ctx))
 	})
@@ -85,7 +86,10 @@ func (r *routes) addPlanWrites() {
 	order(r, spec{
 		method: http.MethodPut, path: "/v1/plan", id: "putPlan", summary: "Apply a service document or the file of a team",
 		role: api.Admin, dryRunRole: api.Operator, large: true, oftenSmall: true, limited: checkedOnPrimary,
-		detail: "Applies what has changed in the document since its source last sent one, and fails with 409 if others have changed the same object. Any node accepts the request and forwards it to the primary. Every reachable node compiles the plan first, and the plan is held if one of them rejects it. Overrides are not affected. A dry run requires only the operator role.",
+		detail: "Applies what has changed in the document since its source last sent one, " +
+			"and fails with 409 if others have changed the same object. Any node accepts the request and forwards it to the primary. " +
+			"Every reachable node compiles the plan first, and the plan is held if one of them rejects it. " +
+			"Overrides are not affected. A dry run requires only the operator role.",
 	}, func(in *putPlanInput) ordered[api.Change] {
 		return ordered[api.Change]{"plan", in.Body.Reason, in.Body.Bypass, func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
 			version, err := parseIfMatch(in.IfMatch)

@@ -301,7 +301,8 @@ func finishDocument(doc *huma.OpenAPI) {
 		}
 	}
 	doc.AddOperation(&huma.Operation{
-		OperationID: "getMetrics", Method: http.MethodGet, Path: "/metrics", Summary: "Metrics", Extensions: map[string]any{roleExtension: string(api.Viewer), limitedExtension: filtered},
+		OperationID: "getMetrics", Method: http.MethodGet, Path: "/metrics", Summary: "Metrics",
+		Extensions:  map[string]any{roleExtension: string(api.Viewer), limitedExtension: filtered},
 		Description: "Returns this node's metrics in the Prometheus format that the client accepts. No authentication is needed over loopback or the Unix socket.",
 		Responses:   okResponse("Metrics", "text/plain", &huma.Schema{Type: huma.TypeString}),
 	})

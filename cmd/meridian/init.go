@@ -50,7 +50,8 @@ func newInit() *cobra.Command {
 	f.StringVar(&c.Dashboard, "dashboard", setup.DashboardLoopback, "how to reach the dashboard and admin API: loopback (through an SSH tunnel) or https (directly, at the node's address)")
 	f.BoolVar(&c.Local, "local", false, "run all nodes on this machine without root, using loopback addresses and high ports; --tls defaults to private-ca")
 	f.StringSliceVar(&c.References, "reference", nil, "IP:PORT of a reliable server outside your regions; nodes connect to it to check that their own network works")
-	f.StringVar(&c.PlanSource, "plan-source", "file", "file applies edits of service.yaml on the first node, and api reads it only once (the default with --kubernetes)")
+	f.StringVar(&c.PlanSource, "plan-source", "file",
+		"file applies edits of service.yaml on the first node, and api reads it only once (the default with --kubernetes)")
 	f.BoolVar(&c.Kubernetes, "kubernetes", false, "write Helm values for one Kubernetes cluster in each location, instead of node files")
 	f.StringVar(&c.ImageFlag, "image", "",
 		"your build of the container image, as REPOSITORY:TAG; requires --kubernetes")

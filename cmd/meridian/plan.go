@@ -138,7 +138,8 @@ func writeProblem(w io.Writer, p *api.PlanProblem) {
 }
 
 func writePlans(w io.Writer, all *api.PlanHistory) {
-	output.Table(w, []any{"PLAN", "COMMITTED", "PRIMARY", "BY", "SERVING", "PARENT", "REASON", "CHANGED"}, all.Plans, func(p *api.PlanEntry) []any {
+	header := []any{"PLAN", "COMMITTED", "PRIMARY", "BY", "SERVING", "PARENT", "REASON", "CHANGED"}
+	output.Table(w, header, all.Plans, func(p *api.PlanEntry) []any {
 		parent := "-"
 		if p.Parent != nil {
 			parent = fmt.Sprintf("%d.%d", p.Parent.Term, p.Parent.Seq)

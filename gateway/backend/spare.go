@@ -35,7 +35,7 @@ func (p *pool) markSpares(spare map[string]int, now time.Time) {
 		for _, m := range g.members {
 			ahead := working
 			if m.probes.unreached.Load() {
-				ahead *= 2
+				ahead *= 2 // as if it were further down the order, so that it gets fewer probes
 			}
 			if soFar, seen := spare[m.name]; !seen || ahead < soFar {
 				spare[m.name] = ahead

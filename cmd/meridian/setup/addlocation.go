@@ -108,8 +108,9 @@ func (p *planOutline) poolOf(service string) string {
 		return service
 	}
 	first := service == "" || p.isGatewayProfile(service)
+	ownAPI := configs.PoolName(cmp.Or(p.profile(service).Name, service))
 	for _, a := range p.APIs {
-		if strings.EqualFold(a.Name, configs.PoolName(cmp.Or(p.profile(service).Name, service))) || first && (a.Name == "default" || len(p.APIs) == 1) {
+		if strings.EqualFold(a.Name, ownAPI) || first && (a.Name == "default" || len(p.APIs) == 1) {
 			return a.Backend
 		}
 	}

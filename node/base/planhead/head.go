@@ -87,7 +87,12 @@ func (h Head) Version() intent.PlanVersion {
 // node announces the plan of its backup. The earliest head then wins, so that all nodes agree
 // on the primary.
 func (h Head) displaces(o Head) bool {
-	return cmp.Or(h.Version().Compare(o.Version()), o.At.Compare(h.At), o.RestoredAt().Compare(h.RestoredAt()), cmp.Compare(h.Writer, o.Writer)) > 0
+	return cmp.Or(
+		h.Version().Compare(o.Version()),
+		o.At.Compare(h.At),
+		o.RestoredAt().Compare(h.RestoredAt()),
+		cmp.Compare(h.Writer, o.Writer),
+	) > 0
 }
 
 // RestoredAt is zero unless the plan comes from a backup.

@@ -204,9 +204,9 @@ func (ex *executor) document(l *snapshot.Live, o changeRequest) (*submission, er
 	if err != nil {
 		return nil, err
 	}
-	// The command line of release 0.6.0 sends a version that it has not read, but always a name.
-	if d.knowsPlan = o.IfMatch != "" && o.Bundle.Name == "" && !d.bundle.Partial; d.bundle.Partial || ex.file.source() != "file" ||
-		d.source.Node != "" || l.Rejected == "" {
+	// If-Match shows that the sender has read the plan, except with a named file, which may be older than that.
+	d.knowsPlan = o.IfMatch != "" && o.Bundle.Name == "" && !d.bundle.Partial
+	if d.bundle.Partial || ex.file.source() != "file" || d.source.Node != "" || l.Rejected == "" {
 		return d, nil
 	}
 	if hash, _ := ex.file.hash(); hash != "" && hash == d.bundle.Hash {

@@ -35,7 +35,9 @@ func (st *Status) draft(ctx context.Context, l *snapshot.Live, in api.Bundle, t 
 }
 
 // compileDraft compiles the plan that a document would result in. l may be nil.
-func (st *Status) compileDraft(ctx context.Context, l *snapshot.Live, in api.Bundle, t api.ChangeOptions) (*snapshot.Generation, proposal, error) {
+func (st *Status) compileDraft(
+	ctx context.Context, l *snapshot.Live, in api.Bundle, t api.ChangeOptions,
+) (*snapshot.Generation, proposal, error) {
 	p := proposal{source: "api", by: t.By, profiles: t.Profiles, grants: t.AllowedAddresses}
 	d, err := st.draft(ctx, l, in, t)
 	if err == nil {

@@ -141,8 +141,10 @@ func (st *Store) SecretProblems(l *snapshot.Live, add problems.Add) {
 	}
 	for _, name := range st.values.names() {
 		if all := st.values.versions(name); len(all) > 1 {
-			add(catalogue.SecretConflict, SecretPrefix+name, "secret %s was changed concurrently on different nodes. It has the value %s, but was also %s. "+
-				"To confirm or replace the value, run: meridian secret set %s < FILE", name, st.describeChanges(all[:1]), st.describeChanges(all[1:]), name)
+			add(catalogue.SecretConflict, SecretPrefix+name,
+				"secret %s was changed concurrently on different nodes. It has the value %s, but was also %s. "+
+					"To confirm or replace the value, run: meridian secret set %s < FILE",
+				name, st.describeChanges(all[:1]), st.describeChanges(all[1:]), name)
 		}
 	}
 }

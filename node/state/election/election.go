@@ -28,9 +28,9 @@ type Election struct {
 	replica           Replica
 	lapsed            []routing.ProfileName // see findLapsed
 	leaving           bool
-	incomplete        bool      // it knows fewer nodes than expected
-	mayBeNew          bool      // it has done so ever since it had profiles in the first plan
-	lone              bool      // that, or the nodes that it knows are all in its own location
+	incomplete        bool      // this node knows fewer nodes than it expects
+	mayBeNew          bool      // it has been incomplete ever since it ran a cluster's first plan with singleActive
+	lone              bool      // mayBeNew, or it is incomplete and knows no node in another location
 	settled           bool      // see Settled
 	byMajority        bool      // of state
 	majorityAt        time.Time // when this node last got a lease after having none

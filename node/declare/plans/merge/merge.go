@@ -156,13 +156,23 @@ func (r *Result) mergeTopLevel(key string) []object {
 
 // mergeCovered leaves alone the top-level objects that are no concern of the document.
 func (r *Result) mergeCovered(name string, v versions[string]) string {
-	wasListed := v.bases[0] != "" && r.bases[0].Partial == r.document.Partial
-	if v.document == "" && !r.isNamed(name) && r.in.Covers != nil &&
-		(!wasListed && !r.in.Covers(name) || r.in.Keep != nil && r.in.Keep(api.ObjectDiff{Object: name, Action: "removed"})) {
+	if v.document == "" && r.isForeign(name, v) {
 		r.foreign[name] = true
 		return v.active
 	}
 	return r.mergeObject(name, v)
+}
+
+// isForeign reports whether the absence of an object from the document says nothing about the object.
+func (r *Result) isForeign(name string, v versions[string]) bool {
+	if r.isNamed(name) || r.in.Covers == nil {
+		return false
+	}
+	wasListed := v.bases[0] != "" && r.bases[0].Partial == r.document.Partial
+	if !wasListed && !r.in.Covers(name) {
+		return true
+	}
+	return r.in.Keep != nil && r.in.Keep(api.ObjectDiff{Object: name, Action: "removed"})
 }
 
 // mergeList merges lists of objects. owner is the object that their order belongs to, or "" if it has no effect.

@@ -14,9 +14,6 @@ import (
 	"meridian/node/declare/plans/resource"
 )
 
-// mergedName is the file name in the problems of a merged plan.
-const mergedName = resource.DocumentName
-
 // Conflicts lists the objects that both sides have changed differently.
 func (r *Result) Conflicts() []api.ObjectDiff {
 	return slices.DeleteFunc(slices.Clone(r.Drift), func(d api.ObjectDiff) bool { return !d.Conflict })
@@ -37,7 +34,7 @@ func (r *Result) Bundle() (*configs.Bundle, error) {
 	case len(r.Changes) == 0:
 		return r.in.Active, nil
 	}
-	return r.in.Active.Successor(mergedName, yamldoc.JoinSections(r.merged), r.readFile)
+	return r.in.Active.Successor(resource.DocumentName, yamldoc.JoinSections(r.merged), r.readFile)
 }
 
 func (r *Result) readFile(name string) ([]byte, error) {
@@ -70,14 +67,14 @@ func (r *Result) Pulled(take []string) (out api.Bundle, err error) {
 		}
 	}
 	text := yamldoc.JoinSections(covered)
-	b, err := configs.NewSource(r.active.zone, mergedName, text, r.readFile)
+	b, err := configs.NewSource(r.active.zone, resource.DocumentName, text, r.readFile)
 	if err != nil {
 		return out, err
 	}
 	if !b.Partial {
 		text = b.Document
 	}
-	out = api.Bundle{Name: mergedName, Document: string(text)}
+	out = api.Bundle{Name: resource.DocumentName, Document: string(text)}
 	for _, f := range b.Files {
 		out.Files = append(out.Files, api.File{Path: f.Name, Data: f.Data})
 	}
@@ -93,7 +90,7 @@ func (r *Result) Locate(merged *configs.Bundle, err error) error {
 	s, out := sideOfBundle(merged), slices.Clone(problems)
 	lists := map[string][2][]object{} // of the merged plan and of the document
 	for i, p := range out {
-		if p.File != mergedName {
+		if p.File != resource.DocumentName {
 			continue
 		}
 		key, rest, _ := strings.Cut(p.Path, "[")
