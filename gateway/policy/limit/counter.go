@@ -3,7 +3,6 @@ package limit
 import (
 	"crypto/sha256"
 	"encoding/binary"
-	"math/rand/v2"
 	"time"
 )
 
@@ -216,7 +215,7 @@ func newcomerShare(room int, peers peerTotals) int {
 }
 
 // update recalculates the claim just before it is sent to peers.
-func (c *claim) update(k *counter, peers peerTotals, at time.Duration) {
+func (c *claim) update(k *counter, peers peerTotals, at time.Duration, random func() float64) {
 	c.quiet++
 	if c.requested > 0 {
 		c.quiet, k.calls = 0, c.maxLimit
@@ -229,7 +228,7 @@ func (c *claim) update(k *counter, peers peerTotals, at time.Duration) {
 	if c.held && at-c.start >= settleTime {
 		// Start from the peak, because calls that have just left the window are likely to
 		// recur.
-		c.size = c.peak + c.shareOf(k.calls-c.peak-peers.claims, peers)
+		c.size = c.peak + c.shareOf(k.calls-c.peak-peers.claims, peers, random)
 		c.yield(k.calls, peers)
 	}
 	c.peak = k.log.used
@@ -240,13 +239,13 @@ func (c *claim) update(k *counter, peers peerTotals, at time.Duration) {
 // nodes have reserved too much in total, and the result is this node's share of the
 // excess. Fractions are rounded at random, so that the last calls of a small limit are
 // handed out too.
-func (c *claim) shareOf(room int, peers peerTotals) int {
+func (c *claim) shareOf(room int, peers peerTotals, random func() float64) int {
 	active := peers.active + 1
 	if room < 0 {
 		return -((-room + active - 1) / active)
 	}
 	newcomers := float64(peers.nodes-active) / float64(4*peers.nodes)
-	return int(float64(room)*(1-newcomers)/float64(active) + rand.Float64())
+	return int(float64(room)*(1-newcomers)/float64(active) + random())
 }
 
 // yield gives up an eighth of the calls that this node has claimed beyond its share of

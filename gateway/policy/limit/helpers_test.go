@@ -3,14 +3,13 @@ package limit
 import (
 	"math/rand/v2"
 	"slices"
+	"testing"
 	"time"
-
-	"pgregory.net/rapid"
 )
 
 // world is a location with several nodes that exchange usage, under a fake clock.
 type world struct {
-	t       rapid.TB
+	t       *testing.T
 	r       *rand.Rand
 	nodes   []*node
 	start   time.Time
@@ -39,10 +38,11 @@ type flight struct {
 	usage []byte
 }
 
-func newWorld(t rapid.TB, r *rand.Rand, n int) *world {
+func newWorld(t *testing.T, r *rand.Rand, n int) *world {
 	w := &world{t: t, r: r, start: time.Now(), late: 20 * time.Millisecond, one: New(Options{})}
 	for i := range n {
 		w.nodes = append(w.nodes, &node{name: string(rune('a' + i)), l: New(Options{}), tick: time.Duration(r.Int64N(int64(Interval)))})
+		w.nodes[i].l.random = r.Float64
 	}
 	w.warm()
 	return w

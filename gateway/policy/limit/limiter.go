@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"hash/maphash"
+	"math/rand/v2"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -37,6 +38,7 @@ type Result struct {
 // prometheus.Collector.
 type Limiter struct {
 	seed     maphash.Seed
+	random   func() float64
 	epoch    time.Time
 	perShard int
 	shards   [numShards]shard
@@ -51,7 +53,7 @@ func New(o Options) *Limiter {
 	if o.Keys <= 0 {
 		o.Keys = defaultKeys
 	}
-	l := &Limiter{seed: maphash.MakeSeed(), epoch: time.Now(), perShard: min(max(o.Keys, numShards), maxKeys) / numShards}
+	l := &Limiter{seed: maphash.MakeSeed(), random: rand.Float64, epoch: time.Now(), perShard: min(max(o.Keys, numShards), maxKeys) / numShards}
 	for i := range l.shards {
 		l.shards[i].counters = make(map[counterID]*counter)
 	}

@@ -105,7 +105,7 @@ func (l *Limiter) report(c *shard, at time.Duration, out []rankedEntry) []ranked
 	defer c.mu.Unlock()
 	for id, k := range c.counters {
 		k.log.slide(at, id.period)
-		k.claim.update(k, l.peerTotals(k, at), at)
+		k.claim.update(k, l.peerTotals(k, at), at, l.random)
 		if k.idle() {
 			delete(c.counters, id)
 			continue
