@@ -57,8 +57,6 @@ type Head struct {
 	Resolved Spans              `json:"resolved,omitempty"` // superseded plans that were restored or dismissed
 	Restored *Restoration       `json:"restored,omitempty"` // set if Writer has the plan from a backup
 
-	// Document identifies the source of the document that was applied, if there was one.
-	Document string `json:"document,omitempty"`
 	// RevertsFrom is the sequence number of the first change that an undo or a rollback has reverted, or 0.
 	RevertsFrom uint64 `json:"revertsFrom,omitempty"`
 }
@@ -123,7 +121,7 @@ func parseHead(r cluster.Record) (h Head, err error) {
 	switch {
 	case r.Key != Key, h.Term == 0, h.Term > 1<<32-1, h.Seq == 0, h.Seq > 1<<32-1, len(h.Hash) != 64:
 		return h, fmt.Errorf("invalid plan head %s (%d, %d, %.70q); the term and sequence number must be between 1 and %d, and the hash must have 64 characters", r.Key, h.Term, h.Seq, h.Hash, uint32(1<<32-1))
-	case max(len(h.By), len(h.Reason), len(h.Source), len(h.Document)) > MaxText:
+	case max(len(h.By), len(h.Reason), len(h.Source)) > MaxText:
 		return h, fmt.Errorf("plan head (%d, %d): each text field must be at most %d bytes", h.Term, h.Seq, MaxText)
 	case h.Writer != cluster.IDOf(r.Author):
 		return h, fmt.Errorf("plan head (%d, %d) names %s as the primary, but was signed by node %s", h.Term, h.Seq, h.Writer, cluster.IDOf(r.Author))

@@ -55,7 +55,7 @@ func (bs *Bootstrap) Open() error {
 		}
 		if _, recorded := bs.history.Find(g.Version); !recorded {
 			v := g.Version
-			h := planhead.Head{Term: v.Term, Seq: v.Seq, Hash: v.Hash, At: g.Applied.UTC(), By: byFile, Document: d.label()}
+			h := planhead.Head{Term: v.Term, Seq: v.Seq, Hash: v.Hash, At: g.Applied.UTC(), By: byFile}
 			bs.history.Record(bs.replaced, g, h)
 		}
 		bs.file.merger.record(d, g.Version.Seq)

@@ -145,7 +145,7 @@ func (cm *committer) newHead(g *snapshot.Generation, before *snapshot.Live, prev
 	h := planhead.Head{
 		Term: g.Version.Term, Seq: g.Version.Seq, Hash: g.Version.Hash, Writer: cm.o.Heads.Any.ID(), At: time.Now().UTC(),
 		By: headText(p.by), Reason: headText(p.reason), Source: headText(p.source),
-		Resolved: cm.history.ResolvedBy(previous, p.bundle.Hash, p.dismiss), RevertsFrom: p.revertsFrom, Document: p.document.label(),
+		Resolved: cm.history.ResolvedBy(previous, p.bundle.Hash, p.dismiss), RevertsFrom: p.revertsFrom,
 	}
 	if before != nil && !before.Provisional() {
 		h.Parent = before.Version

@@ -97,65 +97,56 @@ func (mg *merger) checkTeam(l *snapshot.Live, d *submission, profiles []string) 
 	return nil
 }
 
-// merge sets d.result, unless there is no plan to keep anything of. profiles limits the author.
-func (mg *merger) merge(ctx context.Context, l *snapshot.Live, d *submission, profiles []string) {
+// merge sets d.result, unless there is no plan to keep anything of. by has sent d, and is limited to profiles.
+func (mg *merger) merge(ctx context.Context, l *snapshot.Live, d *submission, by string, profiles []string) {
 	if d.result = nil; d.bundle.Document == nil || l == nil || l.Provisional() && !d.bundle.Partial {
 		return
 	}
-	list, changes := mg.sources.List().UpTo(l.Version.Seq), mg.history.Changes()
 	in := merge.Input{Document: d.bundle, Active: l.Bundle, Overwrite: d.overwrite}
-	in.Bases, in.Unrelated = mg.bases(ctx, l, d, list)
-	own := list.Find(d.source.Is)
-	if in.ByKey = own != nil && own.Unapplied && in.Bases[0] == own.Document; in.ByKey { // an outdated file was edited
-		in.Bases = in.Bases[:1]
-	}
-	listed := mg.limitToScope(l, d, profiles, &in)
 	if d.knowsPlan {
-		in.Bases, in.Unrelated, in.Keep = []*merge.Document{merge.DocumentOf(l.Bundle)}, false, mg.keptByRollback(l, d.bundle, nil)
-		in.Covers = nil
-	} else if own == nil && slices.ContainsFunc(d.source.Objects, listed) { // two files must not replace each other's objects
-		in.Bases = slices.Insert(in.Bases, 0, &merge.Document{})
+		in.Keep = mg.keptByRollback(l, d.bundle, nil)
+	} else {
+		in.Undone = mg.mistakes(ctx, l, mg.setBases(ctx, l, d, by, &in))
+		mg.limitToScope(l, d, profiles, &in)
 	}
-	d.followUndos(list, changes, &in)
 	d.result = merge.Merge(in)
-	if users := d.usersOfCorrectedFiles(changes); len(users) > 0 {
-		in.Overwrite = slices.Concat(in.Overwrite, users)
-		d.result = merge.Merge(in)
-	}
-	d.refusePartialRedo(changes)
 	d.result.Hide(func(object string) bool { return len(profiles) > 0 && !mg.owners.mayList(l, profiles, object) })
 }
 
 // limitToScope keeps a merge away from the objects of teams with files of their own, and a team's merge from all
-// others. It returns whether another team's file lists an object.
-func (mg *merger) limitToScope(l *snapshot.Live, d *submission, profiles []string, in *merge.Input) func(string) bool {
-	listed, teams := map[string]bool{}, []string(nil)
-	for _, s := range mg.sources.List().Sources {
-		if !s.Is(&d.source) && !s.IsPartOf(&d.source) {
-			for _, object := range s.Objects {
-				listed[object] = true
-			}
-			teams = append(teams, profilesIn(s.Objects)...)
+// others. A file with one of d's profiles is probably a copy of d, so its other objects count as drift.
+func (mg *merger) limitToScope(l *snapshot.Live, d *submission, profiles []string, in *merge.Input) {
+	listed, copied, teams := map[string]bool{}, map[string]bool{}, []string(nil)
+	all := mg.sources.List()
+	for _, s := range all.Sources {
+		if s.Is(&d.source) || s.IsPartOf(&d.source) {
+			continue
 		}
+		objects := listed
+		if s.SharesProfile(&d.source) {
+			objects = copied
+		}
+		for _, object := range s.Objects {
+			objects[object] = true
+		}
+		teams = append(teams, profilesIn(s.Objects)...)
+	}
+	isTaken := func(object string) bool { return listed[object] || copied[object] }
+	if all.UpTo(l.Version.Seq).Find(d.source.Is) == nil && slices.ContainsFunc(d.source.Objects, isTaken) {
+		in.Bases = slices.Insert(in.Bases, 0, &merge.Document{}) // two files must not replace each other's objects
 	}
 	own := profilesIn(d.source.Objects)
 	isOthers := func(object string) bool { return len(profiles) > 0 && !mg.owners.mayChange(l, profiles, object) }
 	in.Keep = func(c api.ObjectDiff) bool { return c.Document == "" && (listed[c.Object] || isOthers(c.Object)) }
 	in.Covers = func(object string) bool {
-		if d.bundle.Partial {
-			return d.compared && !listed[object] && mg.owners.index(l.Generation).Owns(own, object) && !isOthers(object)
+		switch {
+		case listed[object] || isOthers(object):
+			return false
+		case d.bundle.Partial:
+			return copied[object] || d.compared && mg.owners.index(l.Generation).Owns(own, object)
 		}
-		return !listed[object] && (teams == nil || !mg.owners.index(l.Generation).Owns(teams, object))
+		return teams == nil || !mg.owners.index(l.Generation).Owns(teams, object)
 	}
-	return func(object string) bool { return listed[object] }
-}
-
-// label returns planhead.Head.Document. d may be nil.
-func (d *submission) label() string {
-	if d == nil {
-		return ""
-	}
-	return headText(d.source.Label())
 }
 
 func profilesIn(objects []string) (out []string) {
@@ -170,7 +161,7 @@ func profilesIn(objects []string) (out []string) {
 // planFor returns the plan that results from applying a document, and completes the proposal.
 func (mg *merger) planFor(ctx context.Context, l *snapshot.Live, d *submission, p *proposal) (*configs.Bundle, error) {
 	p.document = d
-	if mg.merge(ctx, l, d, p.profiles); d.result == nil {
+	if mg.merge(ctx, l, d, p.by, p.profiles); d.result == nil {
 		return d.bundle, nil
 	}
 	changes := mg.history.Changes()
@@ -196,7 +187,11 @@ func describeDrift(changes planstore.Changes, drift []api.ObjectDiff) string {
 	texts := make([]string, len(drift))
 	for i, d := range drift[:min(len(drift), maxDescribed)] {
 		texts[i] = d.Object + " was " + d.Action
-		if latest := changes.Of(d.Object); len(latest) > 0 && !latest[0].Incomplete {
+		latest := changes.Of(d.Object)
+		if d.Conflict && d.Document == "" { // the document removes it together with its endpoints or members
+			texts[i], latest = d.Object+" was changed", changes.Within(d.Object)
+		}
+		if len(latest) > 0 && !latest[0].Incomplete {
 			if latest[0].RevertsFrom != 0 {
 				texts[i] = d.Object + " was reverted"
 			}

@@ -3,6 +3,7 @@ package plans
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"meridian/admin/api"
@@ -113,7 +114,7 @@ func (st *Status) CompareDocument(ctx context.Context, in api.Bundle, t api.Chan
 		return out, asInvalid(err)
 	}
 	d.compared = true
-	if st.merger.merge(ctx, l, d, t.Profiles); d.result == nil {
+	if st.merger.merge(ctx, l, d, t.By, t.Profiles); d.result == nil {
 		d.result = merge.Merge(merge.Input{Document: d.bundle, Active: l.Bundle})
 	}
 	changes := st.history.Changes()
@@ -129,5 +130,11 @@ func (st *Status) CompareDocument(ctx context.Context, in api.Bundle, t api.Chan
 		out.Drift = append(out.Drift, drift)
 	}
 	out.Pulled, err = d.result.Pulled(take)
+	for _, f := range out.Pulled.Files {
+		if len(t.Profiles) > 0 && !st.merger.owners.mayList(l, t.Profiles, "file/"+f.Path) {
+			return api.DocumentDiff{}, notPermitted(t.By, t.Profiles,
+				fmt.Errorf("in the active plan, its objects use the file %s, which others use too", f.Path))
+		}
+	}
 	return out, asInvalid(err)
 }

@@ -126,9 +126,9 @@ func (r *writersRun) apply(w *documentWriter, before objectValues) (want objectV
 	certain := slices.DeleteFunc(slices.Clone(conflicts), r.wasUndone)
 	_, err := r.send(w, nil)
 	if refusal, ok := errors.AsType[*api.Error](err); ok && refusal.Kind == api.Conflict {
-		for _, name := range w.file.differences(before) { // the rest of an undone change that the file corrects
-			if r.wasUndone(name) && strings.Contains(err.Error(), name) && !slices.Contains(conflicts, name) {
-				conflicts, want[name] = append(conflicts, name), w.file[name]
+		for _, name := range w.applied.differences(w.file) { // it repeats a deletion that was undone
+			if w.file[name] == 0 && r.wasUndone(name) && strings.Contains(err.Error(), name) && !slices.Contains(conflicts, name) {
+				conflicts = append(conflicts, name)
 			}
 		}
 		if len(conflicts) == 0 || !strings.Contains(err.Error(), "by ") || r.active().differences(before) != nil {
@@ -285,17 +285,22 @@ func TestDocumentsAfterAnUndo(t *testing.T) {
 	must[api.Change](t)(r.plans().Editor.RollbackPlan(t.Context(), api.PreviousPlan, operatorTerms()))
 
 	git.file = objectValues{"profile/p0": 2, "profile/p1": 2, "profile/p2": 3}
+	_, err := r.send(git, nil)
+	wantRefusal(t, "a copy of the mistake", err, api.Conflict, "profile/p0 was reverted by alice")
+	git.file = objectValues{"profile/p0": 1, "profile/p2": 3}
 	must[api.Change](t)(r.send(git, nil))
-	if got := r.active(); got.differences(objectValues{"profile/p0": 1, "profile/p2": 3}) != nil {
-		t.Errorf("a copy of the mistake: got %v, want only the other edit", got)
-	}
+
 	file.file["profile/p0"] = 4
-	_, err := r.send(file, nil)
-	wantRefusal(t, "half a correction", err, api.Conflict, "profile/p1 was reverted by alice")
-	file.file["profile/p1"] = 4
 	must[api.Change](t)(r.send(file, nil))
+	if got := r.active(); got.differences(objectValues{"profile/p0": 4, "profile/p2": 3}) != nil {
+		t.Errorf("a corrected value: got %v, want the rest of the mistake to stay reverted", got)
+	}
+	file.file["profile/p1"] = 4
+	_, err = r.send(file, nil)
+	wantRefusal(t, "an edit of an object that the undo has removed", err, api.Conflict, "profile/p1 was reverted by alice")
+	must[api.Change](t)(r.send(file, []string{"profile/p1"}))
 	if got := r.active(); got.differences(objectValues{"profile/p0": 4, "profile/p1": 4, "profile/p2": 3}) != nil {
-		t.Errorf("a whole correction: got %v", got)
+		t.Errorf("an overwrite: got %v", got)
 	}
 
 	team := operatorTerms()

@@ -1,7 +1,6 @@
 package merge
 
 import (
-	"maps"
 	"slices"
 	"strings"
 
@@ -25,15 +24,16 @@ type Input struct {
 	Keep func(api.ObjectDiff) bool
 	// ByKey merges an object key by key instead of reporting a conflict, if all sides have it as a mapping.
 	ByKey bool
-	// Corrects reports whether Document may replace an object without a conflict, provided that it has itself changed
-	// all the keys in which the active plan differs from the base.
-	Corrects func(object string) bool
-	// Others has the documents of other sources. Undone returns the one whose change of an object was undone, or nil.
-	// A copy of that object does not apply the change again.
-	Others []*Document
-	Undone func(object string) *Document
+	// Undone returns what the latest change of an object has reverted, or nil if that change was no undo.
+	Undone func(object string) *Mistake
 	// Covers reports whether Document should have a top-level object that others have added.
 	Covers func(object string) bool
+}
+
+// Mistake is the value that an undo has replaced.
+type Mistake struct {
+	Text       string // as in api.ObjectDiff
+	BeforeBase bool   // the undo is older than the base, so a document that repeats the value means it
 }
 
 // Result is the outcome of a merge. The active plan takes precedence in a conflict.
@@ -72,7 +72,7 @@ func Merge(in Input) *Result {
 
 func mergeSides(in Input, document, active *side) *Result {
 	r := &Result{in: in, document: document, active: active, foreign: map[string]bool{}}
-	for _, d := range slices.Concat(in.Bases, in.Others) {
+	for _, d := range in.Bases {
 		r.bases = append(r.bases, sideOf(d))
 	}
 	if len(in.Bases) == 0 {
@@ -292,33 +292,32 @@ func (r *Result) mergeText(name string, v versions[string]) string {
 
 // choose has the rules for an object that differs between the document and the active plan.
 func (r *Result) choose(change api.ObjectDiff, v versions[string]) (text string, conflict bool) {
-	name, bases := change.Object, v.bases[:max(1, len(r.in.Bases))]
-	switch listed := v.document != "" || !slices.Contains(bases, ""); {
-	case r.isNamed(name):
+	switch listed := v.document != "" || !slices.Contains(v.bases, ""); {
+	case r.isNamed(change.Object):
 	case r.in.Keep != nil && r.in.Keep(change):
 		return v.active, false
 	case listed && r.isNamed(api.OverwriteAll):
-	case slices.Contains(bases, v.document), r.repeatsMistake(name, v):
+	case slices.Contains(v.bases, v.document):
 		return v.active, false
-	case v.active == v.bases[0] && !r.in.Unrelated:
 	case r.in.ByKey && areMappings(v.bases[0], v.document, v.active):
 		return mergeKeys(v.bases[0], v.document, v.active), false
-	case r.in.Corrects == nil || !r.in.Corrects(name) || mergeKeys(v.bases[0], v.document, v.active) != v.document:
+	case r.conflicts(change.Object, v):
 		return v.active, true
 	}
 	return v.document, false
 }
 
-func (r *Result) repeatsMistake(name string, v versions[string]) bool {
-	if len(r.in.Others) == 0 || len(r.in.Bases) == 0 {
-		return false
+// conflicts reports whether the document's change of an object would replace a change that its author has not seen.
+func (r *Result) conflicts(name string, v versions[string]) bool {
+	var undone *Mistake
+	if r.in.Undone != nil {
+		undone = r.in.Undone(name)
 	}
-	i := slices.Index(r.in.Others, r.in.Undone(name))
-	return i >= 0 && v.bases[len(r.in.Bases)+i] == v.document
-}
-
-func areMappings(texts ...string) bool {
-	return !slices.ContainsFunc(texts, func(text string) bool { return !strings.HasPrefix(text, "{") })
+	base := v.bases[0]
+	if v.active == base {
+		return r.in.Unrelated || undone != nil && undone.Text == v.document && !undone.BeforeBase
+	}
+	return undone == nil || undone.Text != base || !corrects(decode[any](base), decode[any](v.document), decode[any](v.active))
 }
 
 func action(before, after string) string {
@@ -329,30 +328,4 @@ func action(before, after string) string {
 		return "removed"
 	}
 	return "changed"
-}
-
-// mergeKeys merges JSON values key by key. The document takes precedence wherever it has changed.
-func mergeKeys(base, document, active string) string {
-	b, d, a := decode[map[string]any](base), decode[map[string]any](document), decode[map[string]any](active)
-	switch {
-	case document == base:
-		return active
-	case d == nil || a == nil:
-		return document
-	}
-	out := maps.Clone(a)
-	maps.Copy(out, d)
-	for key := range out {
-		if out[key] = decode[any](mergeKeys(encode(b[key]), encode(d[key]), encode(a[key]))); out[key] == nil {
-			delete(out, key)
-		}
-	}
-	switch merged := encode(out); merged {
-	case encode(d):
-		return document
-	case encode(a):
-		return active
-	default:
-		return merged
-	}
 }

@@ -108,11 +108,11 @@ func (r *Result) Locate(merged *configs.Bundle, err error) error {
 		out[i] = r.in.Document.Locate(path, p.Message)
 		out[i].Warning = p.Warning
 	}
-	if removed := slices.DeleteFunc(slices.Clone(r.Drift), wasNotRemoved); problems.Fatal() && len(removed) > 0 {
+	if removed := slices.DeleteFunc(slices.Clone(r.Drift), isInPlan); problems.Fatal() && len(removed) > 0 {
 		out = append(out, r.in.Document.Locate("", "others have removed "+configs.Listed(names(removed))+
 			" from the plan. To follow that, run meridian plan pull. To restore them, name them in --overwrite"))
 	}
 	return out
 }
 
-func wasNotRemoved(d api.ObjectDiff) bool { return d.Action != "removed" }
+func isInPlan(d api.ObjectDiff) bool { return d.Plan != "" }

@@ -73,7 +73,6 @@ type Entry struct {
 	Resolved   bool               `json:"resolved,omitempty"`   // an operator has restored or dismissed it
 	RestoredAt time.Time          `json:"restoredAt,omitzero"`  // when the cluster got it from a backup
 
-	Document    string `json:"document,omitempty"`    // see planhead.Head
 	RevertsFrom uint64 `json:"revertsFrom,omitempty"` // see planhead.Head
 	// Objects lists what it changed, as package merge names it. Earlier releases do not write it.
 	Objects []string `json:"objects,omitempty"`
@@ -133,7 +132,7 @@ func (hs *History) EntryFor(h planhead.Head) Entry {
 	return Entry{
 		Term: h.Term, Seq: h.Seq, Hash: h.Hash, At: h.At, By: h.By, Reason: h.Reason, Writer: hs.o.NameOf(h.Committer()),
 		WriterID: h.Committer(), Parent: h.Parent, Standalone: !hs.o.Clustered,
-		RestoredAt: h.RestoredAt(), Document: h.Document, RevertsFrom: h.RevertsFrom,
+		RestoredAt: h.RestoredAt(), RevertsFrom: h.RevertsFrom,
 	}
 }
 

@@ -51,19 +51,34 @@ func (c Changes) IsRepair(plan uint64, now time.Time) bool {
 // Of returns the changes of an object, latest first. For an endpoint or a pool member, they include the creation and
 // deletion of its parent.
 func (c Changes) Of(object string) (out []Entry) {
-	parent := object
-	if kind, name, _ := strings.Cut(object, "/"); api.ResourceKindOf(kind).Parent != "" {
-		name, _, _ = strings.Cut(name, "/")
-		parent = api.ResourceKindOf(kind).Parent + "/" + name
+	for _, name := range slices.Compact([]string{object, parentOf(object)}) {
+		out = append(out, c.matching(func(changed string) bool { return changed == name })...)
 	}
-	for _, name := range slices.Compact([]string{object, parent}) {
-		for _, e := range slices.Backward(c) {
-			if len(e.Objects) == maxObjects && !slices.Contains(e.Objects, name) {
-				out = append(out, Entry{Incomplete: true})
-			} else if slices.Contains(e.Objects, name) {
-				out = append(out, e)
-			}
+	return out
+}
+
+// Within returns the changes of an object and of its endpoints or members, latest first.
+func (c Changes) Within(object string) []Entry {
+	return c.matching(func(changed string) bool { return changed == object || parentOf(changed) == object })
+}
+
+func (c Changes) matching(matches func(object string) bool) (out []Entry) {
+	for _, e := range slices.Backward(c) {
+		if slices.ContainsFunc(e.Objects, matches) {
+			out = append(out, e)
+		} else if len(e.Objects) == maxObjects {
+			out = append(out, Entry{Incomplete: true})
 		}
 	}
 	return out
+}
+
+// parentOf returns the profile of an endpoint, the pool of a member, and otherwise the object itself.
+func parentOf(object string) string {
+	kind, name, _ := strings.Cut(object, "/")
+	if parent := api.ResourceKindOf(kind).Parent; parent != "" {
+		name, _, _ = strings.Cut(name, "/")
+		return parent + "/" + name
+	}
+	return object
 }

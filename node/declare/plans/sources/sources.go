@@ -49,27 +49,26 @@ type Source struct {
 	Document *merge.Document `json:"document,omitempty"`
 }
 
-// NodePrefix begins the label of a node's service document.
+// NodePrefix begins the name by which a request refers to a node's service document.
 const NodePrefix = "node:"
-
-// Label identifies s in the plan history. It is empty for a document that is not remembered.
-func (s *Source) Label() string {
-	switch {
-	case s.Node != "":
-		return NodePrefix + s.Node
-	case len(s.Objects) > 0:
-		return "team:" + s.Name
-	}
-	return s.Name
-}
 
 // Is reports whether two documents come from the same writer.
 func (s *Source) Is(o *Source) bool {
 	if s.Node != "" || o.Node != "" {
 		return s.Node == o.Node
 	}
+	if slices.ContainsFunc(s.Objects, isProfile) && slices.ContainsFunc(o.Objects, isProfile) {
+		return s.Name == o.Name && s.SharesProfile(o) // two teams may well share a backend
+	}
 	return s.Name == o.Name && s.Overlaps(o)
 }
+
+// SharesProfile reports whether two files of teams have a profile in common.
+func (s *Source) SharesProfile(o *Source) bool {
+	return slices.ContainsFunc(s.Objects, func(object string) bool { return isProfile(object) && o.lists(object) })
+}
+
+func isProfile(object string) bool { return strings.HasPrefix(object, "profile/") }
 
 // Overlaps reports whether two documents are both whole, or have an object other than a file in common.
 func (s *Source) Overlaps(o *Source) bool {

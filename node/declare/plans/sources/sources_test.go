@@ -38,6 +38,13 @@ func TestWith(t *testing.T) {
 	}
 }
 
+func TestTeamsThatShareABackend(t *testing.T) {
+	pay, shop := source("team.yaml", "", "backend/auth", "profile/pay"), source("team.yaml", "", "backend/auth", "profile/shop")
+	if pay.Is(shop) {
+		t.Error("got one source, want two")
+	}
+}
+
 func TestSync(t *testing.T) {
 	primary, follower, calls, seq := &Store{}, &Store{}, rpc.Mux{}, uint64(1)
 	callSources.Handle(calls, primary.serve)
