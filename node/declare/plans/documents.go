@@ -140,10 +140,10 @@ func (mg *merger) limitToScope(l *snapshot.Live, d *submission, profiles []strin
 	in.Keep = func(c api.ObjectDiff) bool { return c.Document == "" && (listed[c.Object] || isOthers(c.Object)) }
 	in.Covers = func(object string) bool {
 		switch {
-		case listed[object] || isOthers(object):
+		case listed[object]:
 			return false
 		case d.bundle.Partial:
-			return copied[object] || d.compared && mg.owners.index(l.Generation).Owns(own, object)
+			return (copied[object] || d.compared && mg.owners.index(l.Generation).Owns(own, object)) && !isOthers(object)
 		}
 		return teams == nil || !mg.owners.index(l.Generation).Owns(teams, object)
 	}

@@ -31,11 +31,15 @@ const NotSet = "it is not set"
 // replaces a missing secret with random text, and the gateway rejects requests that
 // need it.
 type secretLookup struct {
-	values       func(name string) (value string, ok bool) // nil if the values do not matter
-	sums         map[string][sha256.Size]byte
-	unusable     map[string]string
-	mayBeMissing func(name string) bool // reports whether a secret may be missing
-	barred       map[string]string      // for each secret whose value must not be used, the reason
+	values   func(name string) (value string, ok bool) // nil if the values do not matter
+	sums     map[string][sha256.Size]byte
+	unusable map[string]string
+	barred   map[string]string // for each secret whose value must not be used, the reason
+
+	// A secret may be missing in the first plan, or if it was unusable in the previous one. The compiled plan keeps
+	// this lookup, so a reference to the previous plan would keep all earlier ones in memory.
+	isFirst        bool
+	unusableBefore map[string]string
 }
 
 // value implements configs.Options.Secret.
@@ -46,7 +50,7 @@ func (h *secretLookup) value(name string) (string, bool) {
 	switch {
 	case ok && !barred:
 		return value, true
-	case !ok && !h.mayBeMissing(name):
+	case !ok && !h.isFirst && h.unusableBefore[name] == "":
 		return "", false
 	case !ok:
 		why = NotSet
@@ -64,7 +68,10 @@ func (c *Compiler) read(b *configs.Bundle, registered []configs.Gateway, prev *G
 	}
 	try := func(barred map[string]string) (*configs.Service, *secretLookup, error) {
 		h := &secretLookup{values: c.values(), sums: map[string][sha256.Size]byte{}, unusable: map[string]string{}, barred: barred}
-		h.mayBeMissing = func(name string) bool { return prev == nil || prev.UnusableSecrets[name] != "" }
+		h.isFirst = prev == nil
+		if !h.isFirst {
+			h.unusableBefore = prev.UnusableSecrets
+		}
 		s, err := c.convert(b, registered, h)
 		return s, h, err
 	}
@@ -137,7 +144,7 @@ func checksum(value string, ok bool) [sha256.Size]byte {
 // fail to compile.
 func (c *Compiler) CheckSecret(b *configs.Bundle, name, value string) error {
 	try := func(there bool) error {
-		h := &secretLookup{sums: map[string][sha256.Size]byte{}, unusable: map[string]string{}, mayBeMissing: func(string) bool { return true }}
+		h := &secretLookup{sums: map[string][sha256.Size]byte{}, unusable: map[string]string{}, isFirst: true}
 		h.values = func(other string) (string, bool) {
 			if other == name {
 				return value, there

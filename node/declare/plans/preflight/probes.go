@@ -89,17 +89,20 @@ func (c *Checker) groupsOf(g *snapshot.Generation, same unchanged, skipGateways 
 			add(server{Target: k.Target, primary: true, skip: k.LocalOnly && k.Location != here}, k.Location, string(k.ID))
 		}
 	}
-	if !same.backends {
-		c.addBackends(g, add)
+	if same.changed == nil || len(same.changed) > 0 {
+		c.addBackends(g, same, add)
 	}
 	return groups
 }
 
-func (c *Checker) addBackends(g *snapshot.Generation, add func(server, routing.LocationName, ...string)) {
+func (c *Checker) addBackends(g *snapshot.Generation, same unchanged, add func(server, routing.LocationName, ...string)) {
 	// While the services stay the same, any new backend may replace any removed one.
 	all := fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, trafficKeys(g.Service), len(g.Service.Listeners))))
 	listeners := listenersByBackend(g.Service)
 	for i, t := range g.Service.BackendChecks() {
+		if same.changed != nil && !same.changed[hostOf(&t)] {
+			continue
+		}
 		b, at := &g.Service.Backends[i], routing.LocationName(g.Service.Backends[i].Region)
 		remote := c.opts.Node.Gateway == nil || at != c.opts.Node.Location && len(g.Index.Gateways[at]) > 0
 		down := !remote && c.opts.Gateway.BackendDown(b.Name)

@@ -2,6 +2,7 @@ package preflight
 
 import (
 	"maps"
+	"net/netip"
 	"slices"
 
 	"meridian/configs"
@@ -14,11 +15,12 @@ import (
 // Finding them is much quicker than grouping their servers.
 type unchanged struct {
 	profiles map[routing.ProfileName]bool // their primary checks may differ
-	backends bool
+	// changed has the hosts of the backends that differ. It is nil if any of them may.
+	changed map[host]bool
 }
 
 func findUnchanged(before, next *snapshot.Generation) unchanged {
-	out := unchanged{map[routing.ProfileName]bool{}, sameBackends(before.Service, next.Service)}
+	out := unchanged{map[routing.ProfileName]bool{}, changedHosts(before.Service, next.Service)}
 	sameServer := func(a, b healthprobe.TargetID) bool {
 		x, y := before.Index.Monitor[a], next.Index.Monitor[b]
 		return x.Location == y.Location && x.SameProbe(&y.Target)
@@ -35,19 +37,24 @@ func findUnchanged(before, next *snapshot.Generation) unchanged {
 	return out
 }
 
-func sameBackends(a, b *configs.Service) bool {
-	if len(a.Backends) != len(b.Backends) || len(a.Probes) != len(b.Probes) {
-		return false
+// host is where a check connects to. Servers on different hosts never stand for each other.
+type host struct {
+	name    string
+	address netip.Addr
+}
+
+func hostOf(t *healthprobe.Target) host { return host{t.Host, t.Addr} }
+
+func changedHosts(a, b *configs.Service) map[host]bool {
+	if len(a.Backends) != len(b.Backends) ||
+		len(a.Listeners) > 0 && !maps.EqualFunc(listenersByBackend(a), listenersByBackend(b), slices.Equal) {
+		return nil
 	}
+	out, before, after := map[host]bool{}, a.BackendChecks(), b.BackendChecks()
 	for i := range a.Backends {
-		if !a.Backends[i].Equal(&b.Backends[i]) {
-			return false
+		if !a.Backends[i].Equal(&b.Backends[i]) || !before[i].SameProbe(&after[i]) {
+			out[hostOf(&before[i])], out[hostOf(&after[i])] = true, true
 		}
 	}
-	for i := range a.Probes {
-		if a.Probes[i].ID != b.Probes[i].ID || !a.Probes[i].SameProbe(&b.Probes[i]) {
-			return false
-		}
-	}
-	return len(a.Listeners) == 0 || maps.EqualFunc(listenersByBackend(a), listenersByBackend(b), slices.Equal)
+	return out
 }

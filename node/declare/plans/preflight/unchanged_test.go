@@ -55,7 +55,7 @@ func TestSkippingUnchangedPartsFindsTheSameReplacements(t *testing.T) {
 		}
 	}
 	same := findUnchanged(plans[0].Generation, nodetest.Compile(t, strings.Replace(probed, "one.", "two.", 1)))
-	if !same.backends || !same.profiles["data"] {
+	if same.changed == nil || len(same.changed) > 0 || !same.profiles["data"] {
 		t.Errorf("got %+v, want all but the edited profile", same)
 	}
 }
