@@ -145,29 +145,39 @@ func (c *backendCompiler) probePort(m *MonitorDocument, b *backend.Backend, p *y
 	return cmp.Or(m.Port, own)
 }
 
-// BackendChecks returns each backend's probe together with a handshake, or a zero target if it can have neither.
-func (s *Service) BackendChecks() []healthprobe.Target {
-	out, probes := make([]healthprobe.Target, len(s.Backends)), s.Probes
+// BackendCheck returns a backend's probe, which may be nil, together with a handshake. The result is zero if the
+// backend can have neither.
+func BackendCheck(b *backend.Backend, probe *healthprobe.Target) (out healthprobe.Target) {
+	if probe != nil {
+		out = *probe
+	}
+	if b.Proxy != nil || b.Kind() == backend.Datagrams {
+		return out
+	}
+	t := healthprobe.Target{ID: healthprobe.TargetID(b.Name), Host: b.URL.Hostname()}
+	t.Check = healthprobe.Check{Protocol: healthprobe.TCP, Port: uint16(urlPort(b)), Timeout: 3 * time.Second}
+	if c := &t.Check; usesTLS(b) && b.ProxyProtocol == 0 {
+		c.Protocol, c.ServerName, c.AllowLegacy = healthprobe.TLS, cmp.Or(b.TLS.ServerName, t.Host), b.TLS.AllowLegacy
+		if b.TLS.SkipChain {
+			c.Verify = healthprobe.VerifyNone
+		} else if b.TLS.SkipName {
+			c.Verify = healthprobe.VerifyChain
+		}
+		probeCertificates{roots: string(b.TLS.Roots), client: b.TLS.ClientCertificate}.addTo(&t)
+	}
+	if probe == nil {
+		return t
+	}
+	out.Additional = append(slices.Clip(out.Additional), t)
+	return out
+}
+
+// BackendProbes returns the probe of each backend, or nil for one that has none.
+func (s *Service) BackendProbes() []*healthprobe.Target {
+	out, probes := make([]*healthprobe.Target, len(s.Backends)), s.Probes
 	for i := range s.Backends {
-		b := &s.Backends[i]
-		t := healthprobe.Target{ID: healthprobe.TargetID(b.Name), Host: b.URL.Hostname()}
-		t.Check = healthprobe.Check{Protocol: healthprobe.TCP, Port: uint16(urlPort(b)), Timeout: 3 * time.Second}
-		if c := &t.Check; usesTLS(b) && b.ProxyProtocol == 0 {
-			c.Protocol, c.ServerName, c.AllowLegacy = healthprobe.TLS, cmp.Or(b.TLS.ServerName, t.Host), b.TLS.AllowLegacy
-			if b.TLS.SkipChain {
-				c.Verify = healthprobe.VerifyNone
-			} else if b.TLS.SkipName {
-				c.Verify = healthprobe.VerifyChain
-			}
-			probeCertificates{roots: string(b.TLS.Roots), client: b.TLS.ClientCertificate}.addTo(&t)
-		}
-		if len(probes) > 0 && probes[0].ID == t.ID {
-			out[i], probes = probes[0], probes[1:]
-		}
-		if connects := b.Proxy == nil && b.Kind() != backend.Datagrams; connects && out[i].ID == "" {
-			out[i] = t
-		} else if connects {
-			out[i].Additional = append(slices.Clip(out[i].Additional), t)
+		if len(probes) > 0 && string(probes[0].ID) == s.Backends[i].Name {
+			out[i], probes = &probes[0], probes[1:]
 		}
 	}
 	return out

@@ -12,13 +12,14 @@ import (
 	"meridian/internal/testing/waittest"
 )
 
-// TestReplacedPlansAreFreed fails if each plan of a gateway keeps the previous one in memory.
+// TestReplacedPlansAreFreed has each team deploy once. Its objects must not keep that whole plan in memory.
 func TestReplacedPlansAreFreed(t *testing.T) {
 	t.Parallel()
-	const team = "profiles: [{name: pay}]\nbackends: [{name: pay, url: 'http://127.0.0.1:9/v%d'}]\n" +
-		"apis: [{name: pay, hosts: [pay.gtm.test], path: /, backend: pay}]\n"
+	const team = "profiles: [{name: %[1]s}]\nbackends: [{name: %[1]s, url: 'http://127.0.0.1:9', probe: {path: /}}]\n" +
+		"apis: [{name: %[1]s, hosts: [%[1]s.gtm.test], path: /, backend: %[1]s, policies: {file: %[1]s.xml}}]\n"
+	const policy = `<policies><inbound><base /><set-header name="X-%s"><value>@(context.Request.Method)</value></set-header></inbound></policies>`
 	const head = "name: contoso\nzone: gtm.test\nnameServers: [{name: ns1.example.net}]\nlocations: [{name: westus2}]\n"
-	n := startGatewayNode(t, newNodeDir(t, head+fmt.Sprintf(team, 0)), allowLoopback, nil)
+	n := startGatewayNode(t, newNodeDir(t, head+"profiles: [{name: pay}]\n"), allowLoopback, nil)
 	var freed []func() bool
 	for i := range 12 {
 		g := n.State.Publisher.Load().Generation
@@ -28,10 +29,11 @@ func TestReplacedPlansAreFreed(t *testing.T) {
 			ttl := api.ResourceChange{Action: api.ActionUpdate, Kind: "profile", Name: "pay", Set: []api.Assignment{{Key: "ttl", Value: i}}}
 			must[api.Change](t)(editor.EditResources(t.Context(), api.ResourceEdit{Changes: []api.ResourceChange{ttl}}, operatorTerms()))
 		} else {
-			must[api.Change](t)(editor.PutPlan(t.Context(), api.Bundle{Name: "pay.yaml", Document: fmt.Sprintf(team, i+1)}, "", operatorTerms()))
+			name := fmt.Sprint("team", i)
+			file := api.Bundle{Document: fmt.Sprintf(team, name), Files: []api.File{{Path: name + ".xml", Data: fmt.Appendf(nil, policy, name)}}}
+			must[api.Change](t)(editor.PutPlan(t.Context(), file, "", operatorTerms()))
 		}
 	}
-	// What has not changed since the first plan may still refer to it, and likewise for the latest plans.
 	waittest.Poller{Timeout: 30 * time.Second, Interval: 200 * time.Millisecond}.Until(t, "the replaced plans being freed", func() bool {
 		runtime.GC()
 		return !slices.ContainsFunc(freed[1:8], func(isFreed func() bool) bool { return !isFreed() })

@@ -99,11 +99,12 @@ func (c *Checker) addBackends(g *snapshot.Generation, same unchanged, add func(s
 	// While the services stay the same, any new backend may replace any removed one.
 	all := fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, trafficKeys(g.Service), len(g.Service.Listeners))))
 	listeners := listenersByBackend(g.Service)
-	for i, t := range g.Service.BackendChecks() {
-		if same.changed != nil && !same.changed[hostOf(&t)] {
+	for i, probe := range g.Service.BackendProbes() {
+		b, at := &g.Service.Backends[i], routing.LocationName(g.Service.Backends[i].Region)
+		if same.changed != nil && !same.changed[b.URL.Hostname()] {
 			continue
 		}
-		b, at := &g.Service.Backends[i], routing.LocationName(g.Service.Backends[i].Region)
+		t := configs.BackendCheck(b, probe)
 		remote := c.opts.Node.Gateway == nil || at != c.opts.Node.Location && len(g.Index.Gateways[at]) > 0
 		down := !remote && c.opts.Gateway.BackendDown(b.Name)
 		groups := append([]string{all, "backend " + b.Name}, listeners[strings.ToLower(b.Name)]...)

@@ -2,7 +2,6 @@ package preflight
 
 import (
 	"maps"
-	"net/netip"
 	"slices"
 
 	"meridian/configs"
@@ -16,7 +15,7 @@ import (
 type unchanged struct {
 	profiles map[routing.ProfileName]bool // their primary checks may differ
 	// changed has the hosts of the backends that differ. It is nil if any of them may.
-	changed map[host]bool
+	changed map[string]bool
 }
 
 func findUnchanged(before, next *snapshot.Generation) unchanged {
@@ -37,23 +36,18 @@ func findUnchanged(before, next *snapshot.Generation) unchanged {
 	return out
 }
 
-// host is where a check connects to. Servers on different hosts never stand for each other.
-type host struct {
-	name    string
-	address netip.Addr
-}
-
-func hostOf(t *healthprobe.Target) host { return host{t.Host, t.Addr} }
-
-func changedHosts(a, b *configs.Service) map[host]bool {
+// changedHosts relies on servers with different host names never standing for each other.
+func changedHosts(a, b *configs.Service) map[string]bool {
 	if len(a.Backends) != len(b.Backends) ||
 		len(a.Listeners) > 0 && !maps.EqualFunc(listenersByBackend(a), listenersByBackend(b), slices.Equal) {
 		return nil
 	}
-	out, before, after := map[host]bool{}, a.BackendChecks(), b.BackendChecks()
+	out, before, after := map[string]bool{}, a.BackendProbes(), b.BackendProbes()
 	for i := range a.Backends {
-		if !a.Backends[i].Equal(&b.Backends[i]) || !before[i].SameProbe(&after[i]) {
-			out[hostOf(&before[i])], out[hostOf(&after[i])] = true, true
+		x, y := &a.Backends[i], &b.Backends[i]
+		sameProbe := before[i] == after[i] || before[i] != nil && after[i] != nil && before[i].SameProbe(after[i])
+		if !sameProbe || !x.Equal(y) {
+			out[x.URL.Hostname()], out[y.URL.Hostname()] = true, true
 		}
 	}
 	return out
