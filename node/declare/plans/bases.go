@@ -69,14 +69,16 @@ func (mg *merger) touchesKnownObjects(l *snapshot.Live, d *submission) bool {
 func (mg *merger) guessBases(l *snapshot.Live, d *submission, by string, list *sources.List) (all []*merge.Document, unrelated bool) {
 	var documents []pastDocument
 	for _, s := range list.Sources {
-		if s.Overlaps(&d.source) {
+		if s.Is(&d.source) { // the outdated file of a node
 			documents = append(documents, pastDocument{s.Document, d.source.Document.Distance(s.Document)})
+		} else if s.Overlaps(&d.source) {
+			all = append(all, s.Document)
 		}
 	}
 	past, complete := mg.searchHistory(l, d.source.Document, by)
 	documents = append(documents, past...)
 	nearest := slices.MinFunc(documents, func(a, b pastDocument) int { return cmp.Compare(a.distance, b.distance) })
-	all = []*merge.Document{nearest.Document}
+	all = slices.Insert(all, 0, nearest.Document)
 	for _, p := range documents {
 		all = append(all, p.Document)
 	}
@@ -102,7 +104,7 @@ func (mg *merger) searchHistory(l *snapshot.Live, d *merge.Document, sender stri
 	complete = len(entries) == 0 || entries[0].Parent.Hash == ""
 	measure := func(next int, b *configs.Bundle) pastDocument {
 		p := pastDocument{merge.DocumentOf(b), math.MaxInt}
-		if next == 0 || changes[next-1].By == sender || changes[next-1].By == byFile {
+		if next == 0 || changes[next-1].By == sender {
 			p.distance = d.Distance(p.Document)
 		}
 		return p
@@ -131,6 +133,9 @@ func (mg *merger) mistakes(ctx context.Context, l *snapshot.Live, base uint64) f
 	return func(object string) *merge.Mistake {
 		latest := changes.Of(object)
 		if len(latest) == 0 || latest[0].RevertsFrom == 0 {
+			return nil
+		}
+		if len(latest) > 1 && latest[1].RevertsFrom != 0 { // it has restored somebody's change
 			return nil
 		}
 		undo := latest[0]

@@ -166,10 +166,7 @@ func (mg *merger) planFor(ctx context.Context, l *snapshot.Live, d *submission, 
 	}
 	changes := mg.history.Changes()
 	if conflicts := d.result.Conflicts(); len(conflicts) > 0 {
-		var objects []string
-		for _, c := range conflicts[:min(len(conflicts), maxListed)] {
-			objects = append(objects, c.Object)
-		}
+		objects := toResolve(changes, d.result)
 		return nil, api.Errorf(api.Conflict, "nothing was changed, because %s conflicts with changes made outside it: %s. "+
 			"To keep those changes, run: meridian plan pull FILE %s. To replace them, run: meridian plan apply FILE --overwrite=%s",
 			d.name, describeDrift(changes, conflicts), strings.Join(objects, " "), strings.Join(objects, ","))
@@ -179,7 +176,33 @@ func (mg *merger) planFor(ctx context.Context, l *snapshot.Live, d *submission, 
 			"To make an object match the file, add --overwrite=OBJECT",
 			d.name, describeDrift(changes, drift))}
 	}
+	if kept := d.result.NotRemoved; len(kept) > 0 {
+		p.notes = append(p.notes, fmt.Sprintf("did not delete %s, because another team's file has listed it, or it belongs to others. "+
+			"To delete it, add --overwrite=%s", configs.Listed(kept), strings.Join(kept[:min(len(kept), maxListed)], ",")))
+	}
 	return d.result.Bundle()
+}
+
+// toResolve lists the conflicts, and the rest of each undone change that they are part of. A backend that an undo
+// has removed is of no use without its place in a pool.
+func toResolve(changes planstore.Changes, r *merge.Result) (objects []string) {
+	undoOf := func(object string) uint64 {
+		if latest := changes.Of(object); len(latest) > 0 && latest[0].RevertsFrom != 0 {
+			return latest[0].Seq
+		}
+		return 0
+	}
+	undos := map[uint64]bool{}
+	for _, c := range r.Conflicts() {
+		undo := undoOf(c.Object)
+		objects, undos[undo] = append(objects, c.Object), undo != 0
+	}
+	for _, d := range r.Drift {
+		if !d.Conflict && d.Plan == "" && undos[undoOf(d.Object)] {
+			objects = append(objects, d.Object)
+		}
+	}
+	return objects[:min(len(objects), maxListed)]
 }
 
 // describeDrift says who has changed each object.

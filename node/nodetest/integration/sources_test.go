@@ -58,6 +58,47 @@ func TestFirstDocumentWithOneOfTwoHotfixes(t *testing.T) {
 	wantRefusal(t, "the document", err, api.Conflict, "profile/p0 was changed by bob")
 }
 
+func TestFirstDocumentFromAnOlderCopy(t *testing.T) {
+	t.Parallel()
+	first := objectValues{"profile/p0": 1}
+	r := startWriters(t, first.document(""))
+	r.apply(&documentWriter{"file", "", first, objectValues{"profile/p0": 30}}, first)
+	older := strings.ReplaceAll(first.document(""), "name: p0,", "name: p0, profileStatus: Enabled,")
+	_, err := r.plans().Editor.PutPlan(t.Context(), api.Bundle{Name: "git.yaml", Document: older}, "", operatorTerms())
+	wantRefusal(t, "another key of the edited profile", err, api.Conflict, "profile/p0 was changed")
+}
+
+func TestEditAfterAnUndoOfAnUndo(t *testing.T) {
+	t.Parallel()
+	r := startWriters(t, objectValues{"profile/p0": 1}.document(""))
+	must[api.Change](t)(r.deploy("git.yaml", "", objectValues{"profile/p0": 1}))
+	r.setAsBob("profile", "p0", "ttl", 9)
+	r.undoLatest()
+	must[api.Change](t)(r.plans().Editor.UndoChange(t.Context(), r.history()[0].Version.Text, operatorTerms()))
+	_, err := r.deploy("git.yaml", "", objectValues{"profile/p0": 3})
+	wantRefusal(t, "the edit", err, api.Conflict, "profile/p0")
+}
+
+func TestAdviceAfterAnUndoneAddition(t *testing.T) {
+	t.Parallel()
+	r := startWriters(t, objectValues{}.document(""))
+	must[api.Change](t)(r.deploy("pay.yaml", "pay", objectValues{"profile/pay1": 1}))
+	r.undoLatest()
+	_, err := r.deploy("pay.yaml", "pay", objectValues{"profile/pay1": 2})
+	wantRefusal(t, "the correction", err, api.Conflict, "--overwrite=profile/pay1,profile/pay")
+}
+
+func TestRemovalOfWhatATeamHasListed(t *testing.T) {
+	t.Parallel()
+	r := startWriters(t, objectValues{"profile/pay1": 1}.document(""))
+	must[api.Change](t)(r.deploy("git.yaml", "", objectValues{"profile/pay1": 1}))
+	must[api.Change](t)(r.deploy("pay.yaml", "pay", objectValues{"profile/pay1": 1}))
+	c := must[api.Change](t)(r.deploy("git.yaml", "", objectValues{}))
+	if r.want("the removal", objectValues{"profile/pay1": 1}); !strings.Contains(strings.Join(c.Notes, " "), "--overwrite=profile/pay1") {
+		t.Errorf("got the notes %q, want them to say how to delete the profile", c.Notes)
+	}
+}
+
 func TestRepeatingAnUndoneChange(t *testing.T) {
 	t.Parallel()
 	good, pulled := objectValues{"profile/p0": 1}, objectValues{"profile/p0": 9}
@@ -67,6 +108,9 @@ func TestRepeatingAnUndoneChange(t *testing.T) {
 	r.undoLatest()
 	_, err := r.deploy("git.yaml", "", pulled)
 	wantRefusal(t, "a file that was pulled before the undo", err, api.Conflict, "profile/p0 was reverted")
+	edited := strings.ReplaceAll(pulled.document(""), "name: p0,", "name: p0, profileStatus: Enabled,")
+	_, err = r.plans().Editor.PutPlan(t.Context(), api.Bundle{Name: "git.yaml", Document: edited}, "", operatorTerms())
+	wantRefusal(t, "that file with another edit", err, api.Conflict, "profile/p0 was reverted")
 
 	export := api.Bundle{Document: pulled.document(""), Version: &r.history()[0].Version}
 	must[api.Change](t)(r.plans().Editor.PutPlan(t.Context(), export, "", operatorTerms()))

@@ -6,6 +6,12 @@ import (
 	"strings"
 )
 
+// repeats reports whether a document has a value that an undo has reverted.
+func repeats(mistake, document, active string) bool {
+	return document == mistake ||
+		areMappings(mistake, document, active) && !corrects(decode[any](mistake), decode[any](document), decode[any](active))
+}
+
 // corrects reports whether a document has replaced every value that an undo has reverted. That is certain only
 // for the plain values in a mapping. An edited list, file or record set may still contain the mistake.
 func corrects(mistake, document, active any) bool {

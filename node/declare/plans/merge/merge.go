@@ -40,6 +40,8 @@ type Mistake struct {
 type Result struct {
 	Changes []api.ObjectDiff // of the active plan
 	Drift   []api.ObjectDiff // from Document
+	// NotRemoved lists the objects that Document has removed, but that Keep has protected.
+	NotRemoved []string
 
 	in               Input
 	bases            []*side
@@ -169,10 +171,14 @@ func (r *Result) isForeign(name string, v versions[string]) bool {
 		return false
 	}
 	wasListed := v.bases[0] != "" && r.bases[0].Partial == r.document.Partial
-	if !wasListed && !r.in.Covers(name) {
-		return true
+	if !wasListed {
+		return !r.in.Covers(name)
 	}
-	return r.in.Keep != nil && r.in.Keep(api.ObjectDiff{Object: name, Action: "removed"})
+	isKept := r.in.Keep != nil && r.in.Keep(api.ObjectDiff{Object: name, Action: "removed"})
+	if isKept && v.active != "" {
+		r.NotRemoved = append(r.NotRemoved, name)
+	}
+	return isKept
 }
 
 // mergeList merges lists of objects. owner is the object that their order belongs to, or "" if it has no effect.
@@ -315,7 +321,7 @@ func (r *Result) conflicts(name string, v versions[string]) bool {
 	}
 	base := v.bases[0]
 	if v.active == base {
-		return r.in.Unrelated || undone != nil && undone.Text == v.document && !undone.BeforeBase
+		return r.in.Unrelated || undone != nil && !undone.BeforeBase && repeats(undone.Text, v.document, v.active)
 	}
 	return undone == nil || undone.Text != base || !corrects(decode[any](base), decode[any](v.document), decode[any](v.active))
 }
