@@ -12,6 +12,7 @@ require (
 	github.com/coreos/go-systemd/v22 v22.8.0 // notifies systemd of the node's state
 	github.com/danielgtaylor/huma/v2 v2.42.0 // the admin API, with OpenAPI 3.1 made from Go types
 	github.com/dnstap/golang-dnstap v0.4.0 // the messages of the query log
+	github.com/dustin/go-humanize v1.1.0 // reads sizes such as 10MiB
 	github.com/farsightsec/golang-framestream v0.3.0 // the framing of the query log
 	github.com/getkin/kin-openapi v0.154.0 // tests: validates requests and responses against openapi.json
 	github.com/go-jose/go-jose/v4 v4.1.9 // verifies and decrypts JSON Web Tokens
@@ -22,7 +23,7 @@ require (
 	github.com/hashicorp/golang-lru/v2 v2.0.7 // maps that evict the least recently used entry
 	github.com/hashicorp/memberlist v0.7.0 // gossip (SWIM with Lifeguard), wrapped by package cluster
 	github.com/jmespath/go-jmespath v0.4.0 // evaluates the --query flag
-	github.com/klauspost/compress v1.21.1 // decodes zstd bodies for policies
+	github.com/klauspost/compress v1.21.1 // compresses responses, and decodes zstd bodies for policies
 	github.com/maxmind/mmdbwriter v1.2.0 // tests: writes .mmdb files
 	github.com/maypok86/otter/v2 v2.4.0 // the in-memory cache for responses and values
 	github.com/mholt/acmez/v3 v3.2.0 // the ACME client

@@ -84,6 +84,11 @@ type APIDocument struct {
 	CORS *CORSDocument `json:"cors,omitempty"`
 	// Caches responses according to their headers. Default: no caching.
 	Cache *APICacheDocument `json:"cache,omitempty"`
+	// Redirects all requests instead of forwarding them. Cannot be combined with backend or serviceUrl.
+	Redirect *RedirectDocument `json:"redirect,omitempty"`
+	APIRulesDocument
+	// Exempts the API from allow, deny and forwardAuth in apiDefaults. A team's token cannot set it. Default: false.
+	SkipEnclosing bool `json:"skipEnclosing,omitempty"`
 	// Operations of the API. If any are listed, a request must match one of them. Default:
 	// all methods and paths are accepted.
 	Operations []OperationDocument `json:"operations,omitempty" rule:"items=1000"`

@@ -32,6 +32,7 @@ type apiCompiler struct {
 
 	policies   *policyReader
 	global     *policy.Tree
+	defaults   apiRules
 	places     map[string]int                 // index of the API that uses each host and path
 	productsOf map[string][]*pipeline.Product // by API name in lower case
 }
@@ -45,6 +46,8 @@ func (c *apiCompiler) compile() {
 	if c.global != nil {
 		c.out.Policies = c.policies.link(c.global, nil, nil)
 	}
+	c.defaults = c.addRules(apiRules{}, &c.doc.APIDefaults, policy.ScopeGlobal, yamldoc.Top("apiDefaults"))
+	c.out.ClientRules, c.out.OnlyAPIs = c.defaults.clientRules(), len(c.defaults.filters)+len(c.defaults.auth) > 0
 	names, operations, hosts := map[string]int{}, 0, 0
 	c.out.APIs = slices.Grow(c.out.APIs, len(c.doc.APIs))
 	for i := range c.doc.APIs {
@@ -87,7 +90,9 @@ func (c *apiCompiler) api(d *APIDocument, i int, p *yamldoc.Path) {
 	c.policies.options.Subscriptions = out.ChecksKeys()
 	c.claimRoute(&out, i, p)
 	out.Backend, out.URL = c.destination(d, p)
-	tree := c.policies.tree(d.Policies, policy.ScopeAPI).WithSwitches(c.switches(d, p))
+	rules := c.rulesOf(d, p)
+	out.ClientRules, out.Timeout, out.Redirects = rules.clientRules(), rules.timeout, d.Redirect != nil
+	tree := c.policies.tree(d.Policies, policy.ScopeAPI).WithSwitches(c.switches(d, &out, &rules, p))
 	out.Program = c.policies.link(c.global, tree, nil)
 	out.Operations = c.operationsOf(d, tree, out.Program, p.Key("operations"))
 	c.checkSkipped(out.Program, out.Products)

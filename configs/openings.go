@@ -24,7 +24,7 @@ func (s *Service) OpenedBy(next *Service, hasDefault bool, keys *subscription.In
 	}
 	isUsed := func(scope subscription.Scope) bool { return used[lower(string(scope))] }
 	configOf := func(s *Service) (c pipeline.Config) {
-		if c.APIs, c.Deployment.MutualTLS = s.APIs, s.MutualTLS; hasDefault {
+		if c.APIs, c.OnlyAPIs, c.Deployment.MutualTLS = s.APIs, s.OnlyAPIs, s.MutualTLS; hasDefault {
 			c.Default = "gateway.backend"
 		}
 		return c

@@ -8,6 +8,7 @@ import (
 	"meridian/configs/yamldoc"
 	"meridian/dnsserver/dnsconfig"
 	"meridian/gateway/backend"
+	"meridian/gateway/clientrules"
 	"meridian/gateway/mtls"
 	"meridian/gateway/pipeline"
 	"meridian/gateway/policy"
@@ -111,6 +112,8 @@ type Service struct {
 	Listeners    []Listener           // in the order of the document
 	BaseURLs     []BaseURL            // URLs that policies send requests to
 	Policies     *policy.Program      // global policies, for requests that match no API; nil if there are none
+	ClientRules  *clientrules.Rules   // likewise
+	OnlyAPIs     bool                 // see pipeline.Config
 	LimitsRate   bool                 // some policy has a rate limit, so the gateways of a location must exchange counters
 	UsesQuotas   bool                 // some policy has a quota, so all gateways must exchange counters
 	PolicyMemory int64                // estimated bytes of the compiled policies; see MaxPolicyMemory

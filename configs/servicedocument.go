@@ -73,6 +73,9 @@ type ServiceDocument struct {
 	Fragments []FragmentDocument `json:"fragments,omitempty" rule:"items=1000"`
 	// Global policies, which apply to all APIs.
 	Policies *PoliciesDocument `json:"policies,omitempty"`
+	// Rules for all APIs. With allow, deny or forwardAuth, a request that matches no API gets status 404 instead of
+	// being sent to gateway.backend.
+	APIDefaults APIRulesDocument `json:"apiDefaults,omitzero"`
 	// HTTP APIs that the gateways serve. Requests are matched to an API by host and path.
 	APIs []APIDocument `json:"apis,omitempty" rule:"items=1000"`
 	// Groups of APIs that consumers can subscribe to.

@@ -13,45 +13,58 @@ import (
 
 	"meridian/configs/netparse"
 	"meridian/configs/yamldoc"
+	"meridian/gateway/pipeline"
 	"meridian/gateway/policy"
 	"meridian/internal/text/duration"
 )
 
-// switches compiles the keys cors, jwt, rateLimit and cache of an API, in the order in which
-// they run. CORS is first so that browsers can read the rejections of the others.
-func (c *apiCompiler) switches(d *APIDocument, p *yamldoc.Path) (out []policy.Switch) {
-	add := func(key string, s policy.Switch) {
-		at := c.r.Place(p.Key(key))
-		out = append(out, s.At(filepath.Base(c.r.SourceOf(at).Name), at.Line, at.Column))
-	}
-	compile := func(key string, l policy.Literal) {
-		s, problems := policy.NewSwitch(l)
-		for _, problem := range problems {
-			if !problem.Warning && !c.r.HasErrorWithin(p.Key(key)) {
-				c.r.Fail(p.Key(key), "%s", problem.Message)
-			}
-		}
-		add(key, s)
-	}
-	// A limit by address also counts requests with invalid tokens. Other limits must not, or
-	// anyone could use up the requests of legitimate callers.
-	limitsFirst := d.RateLimit != nil && d.RateLimit.By == policy.ByAddress
+// switches compiles the keys of an API that are policies, in the order in which they run. CORS is first so that
+// browsers can read the rejections of the others.
+func (c *apiCompiler) switches(d *APIDocument, api *pipeline.API, rules *apiRules, p *yamldoc.Path) (out []policy.Switch) {
 	if d.CORS != nil {
-		compile("cors", c.corsElement(d.CORS, p.Key("cors")))
+		out = append(out, c.elementSwitch(c.corsElement(d.CORS, p.Key("cors")), p.Key("cors")))
 	}
-	if limitsFirst {
-		add("rateLimit", c.rateSwitch(d, p.Key("rateLimit")))
-	}
+	out = append(out, rules.filters...)
+	var credentials, limit []policy.Switch
 	if d.JWT != nil {
-		compile("jwt", c.jwtElement(d.JWT, p.Key("jwt")))
+		credentials = append(credentials, c.elementSwitch(c.jwtElement(d.JWT, p.Key("jwt")), p.Key("jwt")))
 	}
-	if d.RateLimit != nil && !limitsFirst {
-		add("rateLimit", c.rateSwitch(d, p.Key("rateLimit")))
+	credentials = append(credentials, rules.auth...)
+	if d.RateLimit != nil {
+		limit = append(limit, c.placed(c.rateSwitch(d, p.Key("rateLimit")), p.Key("rateLimit")))
 	}
+	// A limit by address also counts requests with invalid credentials. Other limits must not, or
+	// anyone could use up the requests of legitimate callers.
+	if d.RateLimit != nil && d.RateLimit.By == policy.ByAddress {
+		out = slices.Concat(out, limit, credentials)
+	} else {
+		out = slices.Concat(out, credentials, limit)
+	}
+	if d.Redirect != nil {
+		return append(out, c.redirectSwitch(d, api, p))
+	}
+	out = append(out, rules.headers...)
 	if d.Cache != nil {
-		compile("cache", c.cacheElement(d.Cache, p.Key("cache")))
+		out = append(out, c.elementSwitch(c.cacheElement(d.Cache, p.Key("cache")), p.Key("cache")))
 	}
 	return out
+}
+
+// placed gives a switch the position of its key.
+func (c *apiCompiler) placed(s policy.Switch, p *yamldoc.Path) policy.Switch {
+	at := c.r.Place(p)
+	return s.At(filepath.Base(c.r.SourceOf(at).Name), at.Line, at.Column)
+}
+
+// elementSwitch compiles the element that a key stands for.
+func (c *apiCompiler) elementSwitch(l policy.Literal, p *yamldoc.Path) policy.Switch {
+	s, problems := policy.NewSwitch(l)
+	for _, problem := range problems {
+		if !problem.Warning && !c.r.HasErrorWithin(p) {
+			c.r.Fail(p, "%s", problem.Message)
+		}
+	}
+	return c.placed(s, p)
 }
 
 // listElement returns an element with one child for each value.

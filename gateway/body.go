@@ -27,6 +27,7 @@ type requestBody struct {
 	sawEOF     atomic.Bool
 	failed     atomic.Bool
 	badFraming atomic.Bool // the client sent invalid framing but is still connected
+	overLimit  atomic.Bool // it exceeds the limit of its API
 	abandoned  atomic.Bool // the body was closed early, so a failed read is not the client's fault
 	finished   atomic.Bool // the exchange has ended, so further reads fail
 	inBudget   atomic.Bool // counted by Conn.ExpectBodies
@@ -76,9 +77,12 @@ func (b *requestBody) Read(p []byte) (int, error) {
 	if call != nil {
 		call.framing.Advance(p[:n])
 	}
-	b.bytesRead.Add(int64(n))
+	size := b.bytesRead.Add(int64(n))
 	b.x.conn.CreditBody(n)
 	switch {
+	case b.x.rules.Exceeds(size):
+		b.overLimit.Store(true)
+		return 0, &http.MaxBytesError{Limit: b.x.rules.MaxBody}
 	case err == nil:
 	case errors.Is(err, io.EOF):
 		b.onEOF()
@@ -156,6 +160,9 @@ func (b *requestBody) slow() bool { return b != nil && b.stall.Expired() }
 
 // malformed reports whether the body's framing was invalid.
 func (b *requestBody) malformed() bool { return b != nil && b.badFraming.Load() }
+
+// tooLarge reports whether the body has exceeded the limit of its API.
+func (b *requestBody) tooLarge() bool { return b != nil && b.overLimit.Load() }
 
 // truncated reports whether reading the body failed for a reason other than slowness.
 func (b *requestBody) truncated() bool { return b != nil && b.failed.Load() && !b.slow() }

@@ -113,6 +113,8 @@ func (x *exchange) classify(r *stats.Request) outlier.Result {
 	switch {
 	case result == outlier.Ignored, x.reason == ReasonSlowBody, x.reason == ReasonSlowClient, x.reason == ReasonBadBody:
 		return outlier.Ignored // the client is to blame
+	case x.reason == ReasonLargeBody && r.Failed:
+		return outlier.Ignored // the response had begun
 	case r.Aborted && x.w.status == 0 && x.body != nil && x.grpc == nil && 2*x.body.stall.Waited(x.now()) > r.Took:
 		return outlier.Ignored // the client has abandoned its own slow upload
 	case r.Aborted && x.w.status == 0, r.Status == grpcwire.Cancelled.HTTPStatus() && !x.responded:

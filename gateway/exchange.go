@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"meridian/gateway/clientconn"
+	"meridian/gateway/clientrules"
 	"meridian/gateway/fairshare"
 	"meridian/gateway/headers"
 	"meridian/gateway/record"
@@ -50,9 +51,10 @@ type exchange struct {
 	certError   error    // why the client's certificate was refused
 	vouched     []string // the headers that a trusted proxy has set
 	route       Route
-	unlocated   bool // residency ignores the client's address
-	gate        Gate // nil if the request is not steered
-	overShare   bool // the service has reached its share, so this gateway is full for it
+	rules       *clientrules.Rules // nil for a relayed request
+	unlocated   bool               // residency ignores the client's address
+	gate        Gate               // nil if the request is not steered
+	overShare   bool               // the service has reached its share, so this gateway is full for it
 	service     *fairshare.Service
 
 	// Set while the request is forwarded.

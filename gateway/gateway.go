@@ -13,6 +13,7 @@ import (
 
 	"meridian/gateway/accesslog"
 	"meridian/gateway/clientconn"
+	"meridian/gateway/clientrules"
 	"meridian/gateway/fairshare"
 	"meridian/gateway/headers"
 	"meridian/gateway/peerlink"
@@ -39,6 +40,7 @@ type Gateway struct {
 	log           *slog.Logger
 	access        *accesslog.Log // nil if the access log is disabled
 	loops         headers.LoopGuard
+	compressor    *clientrules.Compressor
 	buffers       bufpool.Pool[[bufferSize]byte]
 	tunnels       tunnel.Set
 	inFlight      atomic.Int64 // number of in-flight requests
@@ -67,9 +69,9 @@ func New(o Options) (*Gateway, error) {
 	}
 	g := &Gateway{
 		opts: o, certs: certs, stats: stats.New(), log: o.Logger,
-		closing: make(chan struct{}),
-		loops:   headers.NewLoopGuard(o.Node, o.Location),
-		access:  accesslog.New(o.AccessLog, o.Limits.LogRate),
+		closing: make(chan struct{}), compressor: clientrules.NewCompressor(),
+		loops:  headers.NewLoopGuard(o.Node, o.Location),
+		access: accesslog.New(o.AccessLog, o.Limits.LogRate),
 	}
 	g.peers = peerlink.New(peerlink.Options{
 		Transport: o.Peers.RelayTransport, PingPath: StatusPath, Go: g.background, Logger: o.Logger,

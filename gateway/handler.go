@@ -36,14 +36,15 @@ func requestSteps(relayed bool) []step {
 			(*exchange).dispatch,
 		})
 	}
-	return append(common,
+	return slices.Concat([]step{(*exchange).findRules}, common, []step{
 		(*exchange).identify,
 		(*exchange).redirect,
 		(*exchange).checkClientCertificate,
 		(*exchange).findRoute,
+		(*exchange).checkBodySize,
 		(*exchange).takeShare,
 		(*exchange).dispatch,
-	)
+	})
 }
 
 // handler returns the handler for the client listeners, or for the relay listener if
@@ -212,6 +213,11 @@ func (x *exchange) forward(next nextHop) {
 		x.g.opts.Relayed(x.r, res)
 	}
 	switch {
+	case x.body.tooLarge(): // a policy may have turned the failed upload into a response
+		if err == nil && res.Body != nil {
+			_ = res.Body.Close()
+		}
+		x.refuse(ReasonLargeBody)
 	case err != nil:
 		x.handleError(next, err)
 	case res.StatusCode == http.StatusSwitchingProtocols:

@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"meridian/gateway/clientconn"
+	"meridian/gateway/clientrules"
 	"meridian/gateway/disposition"
 	"meridian/gateway/gatewayconfig"
 	"meridian/gateway/mtls"
@@ -62,6 +63,8 @@ type Options struct {
 
 	// Relayed is called with a peer's response before the client receives it. It may be nil.
 	Relayed func(*http.Request, *http.Response)
+	// RulesOf returns the rules for a client's request. Both it and its result may be nil.
+	RulesOf func(*http.Request) *clientrules.Rules
 	// HasAPI reports whether an API exists. The metrics of other APIs are deleted. It may be nil.
 	HasAPI func(name string) bool
 

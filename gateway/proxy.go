@@ -96,11 +96,10 @@ func (x *exchange) respond(res *http.Response) {
 	if x.headerValues[slotUpgrade] != "" { // a refused handshake can list the supported versions
 		record.SpellWebSocketHeaders(h)
 	}
-	x.w.WriteHeader(res.StatusCode)
 	if x.access != nil && res.ContentLength < 0 {
 		x.access.Start(x.abortResponse)
 	}
-	if err := x.w.copyBody(res); err != nil {
+	if err := x.send(res); err != nil {
 		x.reason = x.interruptReason(err)
 		if x.arrival.Relayed {
 			_ = x.w.FlushError() // if the peer received nothing, it would send the request again
@@ -123,6 +122,8 @@ func (x *exchange) interruptReason(err error) Reason {
 	switch {
 	case x.access.Revoked():
 		return ReasonRevoked
+	case x.body.tooLarge():
+		return ReasonLargeBody
 	case x.body.slow():
 		return ReasonSlowBody
 	case x.w.failed && (x.w.stall != nil && x.w.stall.Expired() || errors.Is(err, os.ErrDeadlineExceeded)):

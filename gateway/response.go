@@ -33,6 +33,7 @@ func (w *responseWriter) WriteHeader(status int) {
 		return
 	}
 	w.status = status
+	w.x.rules.EditResponse(w.Header())
 	if w.shouldCloseConn() {
 		w.Header()["Connection"] = []string{"close"} // over HTTP/2, net/http turns this into GOAWAY
 	}

@@ -97,6 +97,7 @@ const (
 	ReasonDeadline      Reason = "deadline_exceeded"          // the grpc-timeout of a gRPC call expired
 	ReasonBadRequest    Reason = "bad_request"                // the target or Host is malformed, or the request is an incomplete HTTP/2 preface
 	ReasonBadBody       Reason = "bad_body"                   // the framing of the body is not valid HTTP
+	ReasonLargeBody     Reason = "body_too_large"             // the request body exceeds the limit of its API
 	ReasonProxyHeader   Reason = "proxy_header"               // the listener expects a PROXY protocol header, and the connection had none
 	ReasonExhausted     Reason = "gateway_exhausted"          // this machine has run out of ports, file descriptors or buffers
 	ReasonLoop          Reason = "loop"                       // the request has passed through this gateway too often
@@ -124,6 +125,8 @@ func (r Reason) Status() int {
 		return http.StatusNotImplemented
 	case ReasonRevoked:
 		return http.StatusUnauthorized
+	case ReasonLargeBody:
+		return http.StatusRequestEntityTooLarge
 	case ReasonSlowBody:
 		return http.StatusRequestTimeout
 	case ReasonLoop:

@@ -23,6 +23,7 @@ type namedSection struct{ key, word string }
 func GatewayChanges(b, next *configs.Bundle) []string {
 	out := changesOf(b.Sections(), next.Sections(), []namedSection{
 		{"apis", "API"},
+		{"apiDefaults", "apiDefaults"},
 		{"products", "product"},
 		{"listeners", "listener"},
 		{"backends", "backend"},

@@ -88,7 +88,7 @@ func removedOfAPI(a *configs.APIDocument, previous, all []configs.APIDocument) (
 		return []Removal{{"api/" + a.Name, "the path or a host of API " + a.Name, traffic}}
 	case next == nil:
 		return []Removal{{"api/" + a.Name, "API " + a.Name, traffic}}
-	case a.Backend+a.ServiceURL != "" && next.Backend+next.ServiceURL == "" && next.Policies == nil:
+	case a.Backend+a.ServiceURL != "" && next.Backend+next.ServiceURL == "" && next.Policies == nil && next.Redirect == nil:
 		out = append(out, Removal{"api/" + a.Name, "the backend of API " + a.Name, traffic})
 	}
 	if a.Policies != nil && next.Policies == nil {

@@ -185,9 +185,8 @@ func (b *grpcResponseBody) record(o breaker.Outcome) {
 	})
 }
 
-// callTimer enforces Call.Timeout on a gRPC call. It wraps the request body, and does not
-// run while the call waits for the client, because a server normally responds to a client
-// stream only after the last message.
+// callTimer enforces Call.Timeout on a gRPC call, or with Call.AfterUpload. It wraps the request body, and does
+// not run while the call waits for the client, because a server normally responds only after the whole body.
 // The timeout starts again after each read of the body.
 type callTimer struct {
 	io.ReadCloser

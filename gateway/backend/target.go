@@ -20,6 +20,7 @@ import (
 // Do does not keep it, so a Call can be reused after it has been reset to the zero value.
 type Call struct {
 	Timeout      time.Duration // timeout for the response headers, across all attempts; if 0, only each backend's own timeouts apply
+	AfterUpload  bool          // Timeout does not run while the client is sending the body
 	Retry        bool          // allow built-in retries
 	ResendWrites bool          // also of idempotent writes that a backend may have received
 	IsRetry      bool          // this is a retry that Target.TakeRetry allowed, so it does not count as a request in the retry budget
@@ -102,7 +103,7 @@ func (t *Target) Do(r *http.Request, c *Call) (*http.Response, error) {
 		x.cancel = func() { cancel(nil) }
 		timer := time.AfterFunc(c.Timeout, func() { cancel(errCallTimeout) })
 		defer timer.Stop() // the timeout does not cover the response body
-		if x.grpc && x.body != nil && x.body.getBody == nil {
+		if (x.grpc || c.AfterUpload) && x.body != nil && x.body.getBody == nil {
 			paused := &callTimer{ReadCloser: x.body.body, timeout: c.Timeout, timer: timer}
 			x.body.body = paused
 			defer paused.stop()

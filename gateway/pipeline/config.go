@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"meridian/gateway/backend"
+	"meridian/gateway/clientrules"
 	"meridian/gateway/policy"
 	"meridian/gateway/policy/expr"
 )
@@ -19,6 +20,9 @@ type Config struct {
 	Backends   backend.Config
 	Program    *policy.Program // optional policies of the scope above all APIs; its on-error runs for requests that match no API
 	Default    string          // optional backend for requests that match no API; it receives the client's Host
+	// OnlyAPIs refuses those requests instead, because Default would lack the access checks that all APIs have.
+	OnlyAPIs    bool
+	ClientRules *clientrules.Rules // for those requests; may be nil
 
 	// LeadsToGateways reports whether a host name resolves to the service's own gateways. It may be nil.
 	LeadsToGateways func(host string) bool
@@ -75,6 +79,10 @@ type API struct {
 	ForwardsAnyHost bool
 
 	Access
+
+	ClientRules *clientrules.Rules // may be nil
+	Timeout     time.Duration      // for the response headers, unless a policy sets one; may be 0
+	Redirects   bool               // it needs no backend
 
 	SecondAttempt bool // a read that fails or stalls may be sent again, where steering may move it
 	ResendWrites  bool // see backend.Call

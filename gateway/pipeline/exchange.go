@@ -77,6 +77,7 @@ func (x *exchange) run() (*http.Response, error) {
 	x.in = x.withoutKeys(x.in, policy.KeySet{})
 	call := x.p.calls.Get()
 	call.Rewrite, call.ClientHost = true, x.clientHost
+	call.Timeout, call.AfterUpload = x.api.config.Timeout, true
 	call.Path, call.RawPath = x.restOfPath()
 	resp, err := x.ask(x.api.target, call)
 	*call = backend.Call{}

@@ -167,6 +167,9 @@ func (h *host) forward(ctx context.Context, y *policy.Exchange, f policy.Forward
 	}
 	call := backend.Call{Timeout: f.Timeout, HTTPVersion: f.HTTPVersion, Retry: true, AlreadyTried: h.asked, IsRetry: h.again, ClientCertificate: y.BackendCertificate, Memory: h.x.p.o.Memory, Failover: h}
 	call.ClientHost, call.Repeatable, call.ResendWrites = h.x.clientHost, h.x.repeatable(h), h.x.api.config.ResendWrites
+	if call.Timeout == 0 {
+		call.Timeout, call.AfterUpload = h.x.api.config.Timeout, true
+	}
 	if h.x.rec.Relayer != nil {
 		h.relayer = h.x.rec.Relayer
 	}

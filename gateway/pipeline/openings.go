@@ -22,7 +22,7 @@ type Opening struct {
 }
 
 // Openings lists the ways in which after serves requests that before refuses for lack of a key, a token, a
-// certificate or an allowed address. isUsed reports whether any subscription has a scope. Only APIs, Default and
+// certificate or an allowed address. isUsed reports whether any subscription has a scope. Only APIs, Default, OnlyAPIs and
 // Deployment.MutualTLS are read. The result is nil if the APIs are invalid, which Check reports.
 //
 // It builds sample requests for every pair of routes that overlap, and matches them as a gateway does.
@@ -195,7 +195,7 @@ func (c *comparison) compareBelow(host, at string) {
 		var was, is match
 		r.Host = host
 		c.before.find(&was, r)
-		if !c.after.find(&is, r) && (is.api != nil || c.after.config.Default == "") {
+		if !c.after.find(&is, r) && (is.api != nil || c.after.config.Default == "" || c.after.config.OnlyAPIs) {
 			continue // it would get a 404
 		}
 		if was.api != nil && was.api.trie != nil && was.op == nil {

@@ -18,6 +18,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"meridian/gateway/backend"
+	"meridian/gateway/clientrules"
 	"meridian/gateway/membudget"
 	"meridian/gateway/policy"
 	"meridian/gateway/policy/cache"
@@ -176,6 +177,18 @@ func (p *Pipeline) Verifier() (*jwt.Verifier, jwt.Sender) {
 	return p.o.Services.JWT, p.o.Services.KeySender()
 }
 
+// ClientRules returns those of the API that a request is for, or nil.
+func (p *Pipeline) ClientRules(r *http.Request) *clientrules.Rules {
+	g := p.live.Load()
+	if g == nil || !g.hasClientRules {
+		return nil
+	}
+	if a, _ := g.table.find(hostOf(r.Host), pathOf(r.URL)); a != nil {
+		return a.config.ClientRules
+	}
+	return g.config.ClientRules
+}
+
 // Claims reports whether an API has an operation for a request.
 func (p *Pipeline) Claims(r *http.Request) bool {
 	g := p.live.Load()
@@ -233,20 +246,21 @@ func (o Options) withDefaults() Options {
 
 // generation is a Config that is ready to serve. It is immutable.
 type generation struct {
-	config    Config
-	table     *table
-	set       *backend.Set
-	services  policy.Services
-	unclaimed *backend.Target // nil: requests that match no API get a 404
-	number    uint64
-	apiNames  map[string]bool
-	keyedAPIs map[string]*api     // the APIs that check subscription keys, by ID
-	urls      map[string]*url.URL // of backends, by name in lower case
-	origins   map[string]string   // see policy.Exchange.Origins
-	health    []healthPool
-	byService map[string][]healthPool     // by Service.Key
-	exclusive map[string]exclusiveService // by Service.Key
-	byProfile map[string]exclusiveService // the same services
+	config         Config
+	table          *table
+	set            *backend.Set
+	services       policy.Services
+	unclaimed      *backend.Target // nil: requests that match no API get a 404
+	number         uint64
+	hasClientRules bool
+	apiNames       map[string]bool
+	keyedAPIs      map[string]*api     // the APIs that check subscription keys, by ID
+	urls           map[string]*url.URL // of backends, by name in lower case
+	origins        map[string]string   // see policy.Exchange.Origins
+	health         []healthPool
+	byService      map[string][]healthPool     // by Service.Key
+	exclusive      map[string]exclusiveService // by Service.Key
+	byProfile      map[string]exclusiveService // the same services
 
 	candidates sync.Map // caches *candidates by locatedDemand
 }
@@ -266,8 +280,9 @@ func newGeneration(c Config, t *table, set *backend.Set, services policy.Service
 	if c.Default != "" {
 		g.unclaimed, _ = set.Find(c.Default)
 	}
+	g.hasClientRules = c.ClientRules != nil
 	for _, a := range t.apis {
-		a.serviceURL = a.config.URL
+		a.serviceURL, g.hasClientRules = a.config.URL, g.hasClientRules || a.config.ClientRules != nil
 		switch {
 		case defaultURL != nil && a.config.Backend == c.Default:
 			a.target = g.unclaimed.WithClientHost(c.HostHeaderFor(defaultURL, a.config.HostHeader).KeepsClients(defaultURL))
@@ -282,6 +297,9 @@ func newGeneration(c Config, t *table, set *backend.Set, services policy.Service
 		if a.serviceURL != nil {
 			a.about.ServiceURL = a.serviceURL.String()
 		}
+	}
+	if c.OnlyAPIs {
+		g.unclaimed = nil
 	}
 	g.health, g.byService, g.exclusive = c.healthPools(t, nil), c.servicePools(t), c.exclusiveServices(t)
 	g.byProfile = make(map[string]exclusiveService, len(g.exclusive))

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/netip"
+	"slices"
 	"strings"
 )
 
@@ -20,9 +21,10 @@ func addressKind() kind {
 
 // addresses is an <ip-filter>.
 type addresses struct {
-	action *term
-	single []*term
-	ranges [][2]netip.Addr
+	action   *term
+	single   []*term
+	ranges   [][2]netip.Addr
+	networks []netip.Prefix
 }
 
 func compileAddresses(c *compiler, e *element, t terms) runner {
@@ -62,8 +64,12 @@ func (o *addresses) address(c *compiler, e *element) bool {
 	if !c.known(e, nil) || t == nil {
 		return false
 	}
+	if network, err := netip.ParsePrefix(t.literal); err == nil && network == network.Masked() && !network.Addr().Is4In6() {
+		o.networks = append(o.networks, network)
+		return true
+	}
 	if _, err := parseAddress(t.literal); t.program == nil && err != nil {
-		c.refuse(t.src, t.at, "address %q is not an IP address; for a range, use <address-range from=\"…\" to=\"…\" />", t.literal)
+		c.refuse(t.src, t.at, "address %q is not an IP address or a network such as 10.0.0.0/8; for a range, use <address-range from=\"…\" to=\"…\" />", t.literal)
 		return false
 	}
 	o.single = append(o.single, t)
@@ -101,6 +107,9 @@ func (o *addresses) run(_ context.Context, r *run) error {
 
 // lists reports whether the filter lists an address.
 func (o *addresses) lists(r *run, client netip.Addr) bool {
+	if slices.ContainsFunc(o.networks, func(n netip.Prefix) bool { return n.Contains(client) }) {
+		return true
+	}
 	for _, between := range o.ranges {
 		if between[0].BitLen() == client.BitLen() && !client.Less(between[0]) && !between[1].Less(client) {
 			return true

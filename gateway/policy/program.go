@@ -84,12 +84,13 @@ type block struct {
 type Program struct {
 	switches []step // run before inbound
 
-	levels  []*Tree // outermost first
-	plain   bool    // the documents only forward the request
-	handles bool
-	shares  bool // inbound has a <cors>
-	last    step // forward-request that <base /> in the outermost backend section stands for
-	secrets []string
+	levels         []*Tree // outermost first
+	plain          bool    // the documents only forward the request
+	changesHeaders bool    // a switch does
+	handles        bool
+	shares         bool // inbound has a <cors>
+	last           step // forward-request that <base /> in the outermost backend section stands for
+	secrets        []string
 
 	reads             expr.Reads // everything that the policies may read
 	inputs            expr.Reads // the part of reads that can affect a successful response
@@ -117,7 +118,7 @@ func Link(trees ...*Tree) *Program {
 	}
 	p.collectReads()
 	p.findCORS()
-	p.handles = acts(onError)
+	p.handles, p.changesHeaders = acts(onError), slices.ContainsFunc(p.switches, changesHeaders)
 	forwards := p.effective(backend, top)
 	p.plain = !acts(inbound) && !acts(outbound) && !p.handles && len(forwards) == 1 && forwards[0].plain
 	return p
@@ -154,8 +155,8 @@ func (p *Program) effective(s section, level int) []step {
 func (p *Program) Plain() bool { return p == nil || p.plain && len(p.switches) == 0 }
 
 // KeepsRequestHeaders reports whether the program leaves the request headers unchanged, so that
-// the caller need not copy them. That is the case if it has only switches.
-func (p *Program) KeepsRequestHeaders() bool { return p == nil || p.plain }
+// the caller need not copy them. That is the case if it has only switches that read them.
+func (p *Program) KeepsRequestHeaders() bool { return p == nil || p.plain && !p.changesHeaders }
 
 // ReadsClientCertificate reports whether any of the program's policies reads the
 // certificate of the client.

@@ -93,8 +93,9 @@ func alternatives(a, b *step) bool {
 }
 
 func (s *step) describe() string {
-	if s.path == s.name && s.name == "validate-jwt" { // only a switch has no index in its path
-		return "its jwt check"
+	keys := map[string]string{"validate-jwt": "jwt", forwardAuthName: "forwardAuth", "ip-filter": "allow or deny"}
+	if s.path == s.name && keys[s.name] != "" { // only a switch has no index in its path
+		return "its " + keys[s.name] + " check"
 	}
 	return fmt.Sprintf("<%s> at %s:%d", s.name, s.file, s.at.Line)
 }

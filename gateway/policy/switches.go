@@ -33,7 +33,7 @@ func (l *Literal) element(src *source) *element {
 
 // Switch is an inbound policy that is set on an API in the service document. Switches run
 // before the policy documents of all scopes, so a document without <base /> cannot skip them.
-// They must copy the request headers before changing them.
+// Only those that changesHeaders names may change the request headers.
 type Switch struct {
 	step       step
 	settings   string // part of the keys of cached responses
@@ -64,6 +64,8 @@ func varyByOrigin(cors runner) runner {
 		return err
 	}
 }
+
+func changesHeaders(s step) bool { return s.name == "set-header" || s.name == forwardAuthName }
 
 // At returns the switch with the position that traces show.
 func (s Switch) At(file string, line, column int) Switch {

@@ -25,7 +25,8 @@ const NodeFileBackend = "gateway.backend/"
 func PipelineOf(s *configs.Service, c *nodefile.Node) pipeline.Config {
 	out := pipeline.Config{
 		Deployment: deploymentOf(s, c), Program: s.Policies, APIs: slices.Clone(s.APIs), Services: s.PoolHealth,
-		Backends:        backend.Config{Backends: backendsAt(s, c.Location), Pools: s.Pools, RetryBudget: s.RetryBudget},
+		Backends:    backend.Config{Backends: backendsAt(s, c.Location), Pools: s.Pools, RetryBudget: s.RetryBudget},
+		ClientRules: s.ClientRules, OnlyAPIs: s.OnlyAPIs,
 		LeadsToGateways: s.LeadsToGateways, Publishes: s.Publishes, Listened: listenedAt(s, c.Location),
 	}
 	for _, r := range s.Regions {

@@ -105,7 +105,7 @@ func ChangedRequests(before, after *Index) map[routing.ProfileName][]string {
 	}
 	changed = slices.DeleteFunc(changed, func(o object) bool {
 		if o.kind == section {
-			return o.name != "policies"
+			return o.name != "policies" && o.name != "apiDefaults"
 		}
 		return o.kind == profile || !before.has(o) || !after.has(o) // another check judges removals
 	})

@@ -1,0 +1,182 @@
+package configs
+
+import (
+	"cmp"
+	"maps"
+	"math"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/dustin/go-humanize"
+	"golang.org/x/net/http/httpguts"
+
+	"meridian/configs/netparse"
+	"meridian/configs/yamldoc"
+	"meridian/gateway/clientrules"
+	"meridian/gateway/pipeline"
+	"meridian/gateway/policy"
+)
+
+const defaultAuthTimeout = 10 * time.Second
+
+// apiRules is a compiled APIRulesDocument, which may include apiDefaults.
+type apiRules struct {
+	filters, auth, headers []policy.Switch
+	client                 clientrules.Rules
+	timeout                time.Duration
+}
+
+// clientRules returns nil if there are none, so that such an API costs nothing.
+func (r *apiRules) clientRules() *clientrules.Rules {
+	if len(r.client.Headers) == 0 && r.client.MaxBody == 0 && !r.client.Compress {
+		return nil
+	}
+	return new(r.client)
+}
+
+// addRules returns inherited together with the keys of d.
+func (c *apiCompiler) addRules(inherited apiRules, d *APIRulesDocument, scope policy.Scope, p *yamldoc.Path) apiRules {
+	out := inherited
+	out.filters = slices.Concat(out.filters, c.addressFilter(d.Deny, "forbid", p.Key("deny")), c.addressFilter(d.Allow, "allow", p.Key("allow")))
+	if d.Allow != nil && len(d.Allow) == 0 {
+		c.r.Fail(p.Key("allow"), "must list at least one address or network; to allow all clients, remove the key")
+	}
+	if d.ForwardAuth != nil {
+		out.auth = slices.Concat(out.auth, c.forwardAuth(d.ForwardAuth, scope, p.Key("forwardAuth")))
+	}
+	request := c.headerRules(&d.RequestHeaders, p.Key("requestHeaders"))
+	for _, name := range slices.Sorted(maps.Keys(request)) {
+		e := listElement("set-header", "value", request[name])
+		if e.Attributes = map[string]string{"name": name}; request[name] == nil {
+			e.Attributes["exists-action"] = "delete"
+		}
+		out.headers = append(slices.Clip(out.headers), c.elementSwitch(e, p.Key("requestHeaders")))
+	}
+	if response := c.headerRules(&d.ResponseHeaders, p.Key("responseHeaders")); len(response) > 0 {
+		out.client.Headers = http.Header{}
+		maps.Copy(out.client.Headers, inherited.client.Headers)
+		maps.Copy(out.client.Headers, response)
+	}
+	if d.MaxBodySize != "" {
+		out.client.MaxBody = c.bodySize(d.MaxBodySize, p.Key("maxBodySize"))
+	}
+	if d.Timeout != nil {
+		out.timeout = time.Duration(*d.Timeout)
+		c.r.CheckDuration(out.timeout, time.Millisecond, time.Hour, p.Key("timeout"))
+	}
+	out.client.Compress = yamldoc.Or(d.Compress, out.client.Compress)
+	return out
+}
+
+// rulesOf returns the rules of an API, including those of apiDefaults.
+func (c *apiCompiler) rulesOf(d *APIDocument, p *yamldoc.Path) apiRules {
+	inherited := c.defaults
+	if d.SkipEnclosing {
+		inherited.filters, inherited.auth = nil, nil
+	}
+	return c.addRules(inherited, &d.APIRulesDocument, policy.ScopeAPI, p)
+}
+
+func (c *apiCompiler) addressFilter(networks []string, action string, p *yamldoc.Path) []policy.Switch {
+	e := policy.Literal{Name: "ip-filter", Attributes: map[string]string{"action": action}}
+	for i, text := range networks {
+		if n, err := netparse.Network(text); c.r.Check(p.Item(i), err) {
+			limits := map[string]string{"from": n.Addr().String(), "to": netparse.LastOf(n).String()}
+			e.Children = append(e.Children, policy.Literal{Name: "address-range", Attributes: limits})
+		}
+	}
+	if e.Children == nil {
+		return nil
+	}
+	return []policy.Switch{c.elementSwitch(e, p)}
+}
+
+func (c *apiCompiler) forwardAuth(d *ForwardAuthDocument, scope policy.Scope, p *yamldoc.Path) []policy.Switch {
+	o := policy.ForwardAuth{Timeout: time.Duration(yamldoc.Or(d.Timeout, yamldoc.Duration(defaultAuthTimeout)))}
+	c.r.CheckDuration(o.Timeout, time.Millisecond, time.Minute, p.Key("timeout"))
+	for i, name := range d.CopyHeaders {
+		o.CopyHeaders = append(o.CopyHeaders, c.editableHeader(name, p.Key("copyHeaders").Item(i)))
+	}
+	base, query, _ := strings.Cut(d.URL, "?")
+	u, err := netparse.BackendURL(base)
+	if _, badQuery := url.ParseQuery(query); err != nil || badQuery != nil || strings.ContainsAny(query, "# ") {
+		c.r.Fail(p.Key("url"), "%s must be a URL such as http://auth.internal/verify, without credentials or a fragment",
+			netparse.QuoteURL(d.URL))
+		return nil
+	}
+	u.RawQuery, o.URL = query, u
+	needs := policy.Dependency{Kind: policy.NeedsHost, Name: u.Hostname(), At: c.r.Problem(p.Key("url"), "")}
+	c.out.Dependencies = append(c.out.Dependencies, needs)
+	return []policy.Switch{c.placed(policy.NewForwardAuthSwitch(o, scope), p)}
+}
+
+// headerRules returns the new value of each header, or nil for one that is removed.
+func (c *apiCompiler) headerRules(d *HeaderRulesDocument, p *yamldoc.Path) (out http.Header) {
+	add := func(name string, values []string, at *yamldoc.Path) {
+		name = c.editableHeader(name, at)
+		if _, twice := out[name]; twice {
+			c.r.Fail(at, "%s is listed twice", yamldoc.Quote(name))
+		}
+		if out == nil {
+			out = http.Header{}
+		}
+		out[name] = values
+	}
+	for _, name := range slices.Sorted(maps.Keys(d.Set)) {
+		value, at := strings.TrimSpace(d.Set[name]), p.Key("set").Key(name)
+		if !httpguts.ValidHeaderFieldValue(value) {
+			c.r.Fail(at, "%s must be one line of printable characters", yamldoc.Quote(value))
+		}
+		add(name, []string{value}, at)
+	}
+	for i, name := range d.Remove {
+		add(name, nil, p.Key("remove").Item(i))
+	}
+	return out
+}
+
+// editableHeader checks the name of a header, and returns it in canonical form.
+func (c *apiCompiler) editableHeader(name string, p *yamldoc.Path) string {
+	framing := []string{"Connection", "Content-Encoding", "Content-Length", "Keep-Alive", "Te", "Trailer", "Transfer-Encoding", "Upgrade"}
+	switch out := http.CanonicalHeaderKey(name); {
+	case !httpguts.ValidHeaderFieldName(name):
+		c.r.Fail(p, "%s must be a header name such as X-Env", yamldoc.Quote(name))
+	case slices.Contains(framing, out) || strings.HasPrefix(out, "Meridian-"):
+		c.r.Fail(p, "%s cannot be changed, because the gateway needs it to transfer the message", yamldoc.Quote(name))
+	default:
+		return out
+	}
+	return name
+}
+
+func (c *apiCompiler) bodySize(text string, p *yamldoc.Path) int64 {
+	size, err := humanize.ParseBytes(text)
+	if err != nil || size > math.MaxInt64 || strings.Contains(text, ",") { // a comma may be a decimal point
+		c.r.Fail(p, "%s must be a size such as 512KiB, 10MiB or 1GB, or 0 for no limit", yamldoc.Quote(text))
+		return 0
+	}
+	return int64(size)
+}
+
+func (c *apiCompiler) redirectSwitch(d *APIDocument, api *pipeline.API, p *yamldoc.Path) policy.Switch {
+	at, status := p.Key("redirect"), cmp.Or(d.Redirect.Status, http.StatusPermanentRedirect)
+	if d.Backend+d.ServiceURL != "" {
+		c.r.Fail(at, "cannot be combined with backend or serviceUrl, because all requests are redirected")
+	}
+	if !slices.Contains([]int{301, 302, 303, 307, 308}, status) {
+		c.r.Fail(at.Key("status"), "%d must be 301, 302, 303, 307 or 308", status)
+	}
+	u, err := netparse.BackendURL(d.Redirect.To)
+	if !c.r.Check(at.Key("to"), err) {
+		u = &url.URL{}
+	}
+	isSamePath := strings.EqualFold("/"+strings.Trim(u.Path, "/"), api.Path)
+	servesScheme := len(d.Protocols) == 0 || slices.Contains(d.Protocols, u.Scheme)
+	if slices.Contains(api.Hosts, lower(u.Host)) && isSamePath && servesScheme {
+		c.r.Fail(at.Key("to"), "%s leads to this API again, so clients would be redirected forever", netparse.QuoteURL(d.Redirect.To))
+	}
+	return c.placed(policy.NewRedirectSwitch(u.String(), status), at)
+}
