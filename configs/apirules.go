@@ -3,14 +3,13 @@ package configs
 import (
 	"cmp"
 	"maps"
-	"math"
 	"net/http"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/dustin/go-humanize"
 	"golang.org/x/net/http/httpguts"
 
 	"meridian/configs/netparse"
@@ -24,9 +23,11 @@ const defaultAuthTimeout = 10 * time.Second
 
 // apiRules is a compiled APIRulesDocument, which may include apiDefaults.
 type apiRules struct {
-	filters, auth, headers []policy.Switch
-	client                 clientrules.Rules
-	timeout                time.Duration
+	filters, auth []policy.Switch
+	copied        []string    // the headers that auth sets
+	request       http.Header // see headerRules
+	client        clientrules.Rules
+	timeout       time.Duration
 }
 
 // clientRules returns nil if there are none, so that such an API costs nothing.
@@ -46,22 +47,17 @@ func (c *apiCompiler) addRules(inherited apiRules, d *APIRulesDocument, scope po
 	}
 	if d.ForwardAuth != nil {
 		out.auth = slices.Concat(out.auth, c.forwardAuth(d.ForwardAuth, scope, p.Key("forwardAuth")))
-	}
-	request := c.headerRules(&d.RequestHeaders, p.Key("requestHeaders"))
-	for _, name := range slices.Sorted(maps.Keys(request)) {
-		e := listElement("set-header", "value", request[name])
-		if e.Attributes = map[string]string{"name": name}; request[name] == nil {
-			e.Attributes["exists-action"] = "delete"
+		for _, name := range d.ForwardAuth.CopyHeaders {
+			out.copied = append(slices.Clip(out.copied), http.CanonicalHeaderKey(name))
 		}
-		out.headers = append(slices.Clip(out.headers), c.elementSwitch(e, p.Key("requestHeaders")))
 	}
-	if response := c.headerRules(&d.ResponseHeaders, p.Key("responseHeaders")); len(response) > 0 {
-		out.client.Headers = http.Header{}
-		maps.Copy(out.client.Headers, inherited.client.Headers)
-		maps.Copy(out.client.Headers, response)
+	out.request = c.headerRules(out.request, &d.RequestHeaders, p.Key("requestHeaders"))
+	if host := out.request.Get("Host"); !httpguts.ValidHostHeader(host) {
+		c.r.Fail(p.Key("requestHeaders"), "%s must be a host name", yamldoc.Quote(host))
 	}
+	out.client.Headers = c.headerRules(out.client.Headers, &d.ResponseHeaders, p.Key("responseHeaders"))
 	if d.MaxBodySize != "" {
-		out.client.MaxBody = c.bodySize(d.MaxBodySize, p.Key("maxBodySize"))
+		out.client.MaxBody = d.MaxBodySize.Bytes()
 	}
 	if d.Timeout != nil {
 		out.timeout = time.Duration(*d.Timeout)
@@ -74,10 +70,16 @@ func (c *apiCompiler) addRules(inherited apiRules, d *APIRulesDocument, scope po
 // rulesOf returns the rules of an API, including those of apiDefaults.
 func (c *apiCompiler) rulesOf(d *APIDocument, p *yamldoc.Path) apiRules {
 	inherited := c.defaults
-	if d.SkipEnclosing {
-		inherited.filters, inherited.auth = nil, nil
+	if d.SkipEnclosing { // its backend may still trust the copied headers
+		inherited.request = c.headerRules(inherited.request, &HeaderRulesDocument{Remove: inherited.copied}, p)
+		inherited.filters, inherited.auth, inherited.copied = nil, nil, nil
 	}
-	return c.addRules(inherited, &d.APIRulesDocument, policy.ScopeAPI, p)
+	out := c.addRules(inherited, &d.APIRulesDocument, policy.ScopeAPI, p)
+	out.request = maps.Clone(out.request)
+	maps.DeleteFunc(out.request, func(name string, values []string) bool { // forwardAuth has removed the client's
+		return values == nil && slices.Contains(out.copied, name)
+	})
+	return out
 }
 
 func (c *apiCompiler) addressFilter(networks []string, action string, p *yamldoc.Path) []policy.Switch {
@@ -97,6 +99,7 @@ func (c *apiCompiler) addressFilter(networks []string, action string, p *yamldoc
 func (c *apiCompiler) forwardAuth(d *ForwardAuthDocument, scope policy.Scope, p *yamldoc.Path) []policy.Switch {
 	o := policy.ForwardAuth{Timeout: time.Duration(yamldoc.Or(d.Timeout, yamldoc.Duration(defaultAuthTimeout)))}
 	c.r.CheckDuration(o.Timeout, time.Millisecond, time.Minute, p.Key("timeout"))
+	c.r.Distinct(d.CopyHeaders, p.Key("copyHeaders"))
 	for i, name := range d.CopyHeaders {
 		o.CopyHeaders = append(o.CopyHeaders, c.editableHeader(name, p.Key("copyHeaders").Item(i)))
 	}
@@ -110,32 +113,44 @@ func (c *apiCompiler) forwardAuth(d *ForwardAuthDocument, scope policy.Scope, p 
 	u.RawQuery, o.URL = query, u
 	needs := policy.Dependency{Kind: policy.NeedsHost, Name: u.Hostname(), At: c.r.Problem(p.Key("url"), "")}
 	c.out.Dependencies = append(c.out.Dependencies, needs)
-	return []policy.Switch{c.placed(policy.NewForwardAuthSwitch(o, scope), p)}
+	return []policy.Switch{c.placed(policy.NewForwardAuthSwitch(o, scope, c.out.Policies), p)}
 }
 
-// headerRules returns the new value of each header, or nil for one that is removed.
-func (c *apiCompiler) headerRules(d *HeaderRulesDocument, p *yamldoc.Path) (out http.Header) {
+// headerRules returns inherited with the new value of each header, which is nil for one that is removed.
+func (c *apiCompiler) headerRules(inherited http.Header, d *HeaderRulesDocument, p *yamldoc.Path) http.Header {
+	if len(d.Set)+len(d.Remove) == 0 {
+		return inherited
+	}
+	out, own := http.Header{}, map[string]bool{}
+	maps.Copy(out, inherited)
 	add := func(name string, values []string, at *yamldoc.Path) {
-		name = c.editableHeader(name, at)
-		if _, twice := out[name]; twice {
+		if name = c.editableHeader(name, at); own[name] {
 			c.r.Fail(at, "%s is listed twice", yamldoc.Quote(name))
 		}
-		if out == nil {
-			out = http.Header{}
-		}
-		out[name] = values
+		out[name], own[name] = values, true
 	}
 	for _, name := range slices.Sorted(maps.Keys(d.Set)) {
 		value, at := strings.TrimSpace(d.Set[name]), p.Key("set").Key(name)
 		if !httpguts.ValidHeaderFieldValue(value) {
 			c.r.Fail(at, "%s must be one line of printable characters", yamldoc.Quote(value))
 		}
+		c.refuseVariables(value, at)
 		add(name, []string{value}, at)
 	}
 	for i, name := range d.Remove {
 		add(name, nil, p.Key("remove").Item(i))
 	}
 	return out
+}
+
+// refuseVariables rejects a value that was copied from nginx, because it would be sent as it is.
+func (c *apiCompiler) refuseVariables(text string, p *yamldoc.Path) {
+	if !strings.Contains(text, "$") {
+		return
+	}
+	if name := regexp.MustCompile(`\$([a-z]+_[a-z_]+|host|scheme|uri|args|\d)\b`).FindString(text); name != "" {
+		c.r.Fail(p, "%s looks like a variable of nginx, but this value is plain text; to compute a value, use a policy file", name)
+	}
 }
 
 // editableHeader checks the name of a header, and returns it in canonical form.
@@ -152,15 +167,6 @@ func (c *apiCompiler) editableHeader(name string, p *yamldoc.Path) string {
 	return name
 }
 
-func (c *apiCompiler) bodySize(text string, p *yamldoc.Path) int64 {
-	size, err := humanize.ParseBytes(text)
-	if err != nil || size > math.MaxInt64 || strings.Contains(text, ",") { // a comma may be a decimal point
-		c.r.Fail(p, "%s must be a size such as 512KiB, 10MiB or 1GB, or 0 for no limit", yamldoc.Quote(text))
-		return 0
-	}
-	return int64(size)
-}
-
 func (c *apiCompiler) redirectSwitch(d *APIDocument, api *pipeline.API, p *yamldoc.Path) policy.Switch {
 	at, status := p.Key("redirect"), cmp.Or(d.Redirect.Status, http.StatusPermanentRedirect)
 	if d.Backend+d.ServiceURL != "" {
@@ -169,6 +175,7 @@ func (c *apiCompiler) redirectSwitch(d *APIDocument, api *pipeline.API, p *yamld
 	if !slices.Contains([]int{301, 302, 303, 307, 308}, status) {
 		c.r.Fail(at.Key("status"), "%d must be 301, 302, 303, 307 or 308", status)
 	}
+	c.refuseVariables(d.Redirect.To, at.Key("to"))
 	u, err := netparse.BackendURL(d.Redirect.To)
 	if !c.r.Check(at.Key("to"), err) {
 		u = &url.URL{}

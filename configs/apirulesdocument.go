@@ -13,15 +13,17 @@ type APIRulesDocument struct {
 	// Asks another server, such as oauth2-proxy or Authelia, whether each request is allowed. A request must pass the
 	// servers of both the API and apiDefaults.
 	ForwardAuth *ForwardAuthDocument `json:"forwardAuth,omitempty"`
-	// Changes the headers that backends receive. An API's changes take precedence over those of apiDefaults.
+	// Changes the headers that backends receive, after the inbound policies. An API's changes take
+	// precedence over those of apiDefaults.
 	RequestHeaders HeaderRulesDocument `json:"requestHeaders,omitzero"`
 	// Changes the headers of all responses, including the gateway's own redirects and errors. An API's changes take
-	// precedence over those of apiDefaults.
+	// precedence over those of apiDefaults. Vary is extended, and errors and temporary redirects are not made cacheable.
 	ResponseHeaders HeaderRulesDocument `json:"responseHeaders,omitzero"`
-	// Largest request body, such as 10MiB, or 0 for no limit. A larger one gets status 413. Default: no limit.
-	MaxBodySize string `json:"maxBodySize,omitempty" rule:"length=20"`
+	// Largest request body, or 0 for no limit. A larger one gets status 413. A gRPC stream counts as one
+	// body. Default: no limit.
+	MaxBodySize yamldoc.Size `json:"maxBodySize,omitempty"`
 	// How long to wait for the response headers after the request has been sent, between 1ms and 1h. The client then
-	// gets status 504. The backend's timeouts.response applies too. Default: only that applies.
+	// gets status 504. The backend's timeouts.response applies too. Default: no further limit.
 	Timeout *yamldoc.Duration `json:"timeout,omitempty"`
 	// Whether text responses of at least 1 KiB are compressed with gzip. Default: false.
 	Compress *bool `json:"compress,omitempty"`

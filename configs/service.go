@@ -112,7 +112,7 @@ type Service struct {
 	Listeners    []Listener           // in the order of the document
 	BaseURLs     []BaseURL            // URLs that policies send requests to
 	Policies     *policy.Program      // global policies, for requests that match no API; nil if there are none
-	ClientRules  *clientrules.Rules   // likewise
+	ClientRules  *clientrules.Rules   // for requests that match no API; may be nil
 	OnlyAPIs     bool                 // see pipeline.Config
 	LimitsRate   bool                 // some policy has a rate limit, so the gateways of a location must exchange counters
 	UsesQuotas   bool                 // some policy has a quota, so all gateways must exchange counters

@@ -43,7 +43,9 @@ func (c *apiCompiler) switches(d *APIDocument, api *pipeline.API, rules *apiRule
 	if d.Redirect != nil {
 		return append(out, c.redirectSwitch(d, api, p))
 	}
-	out = append(out, rules.headers...)
+	if len(rules.request) > 0 {
+		out = append(out, c.placed(policy.NewHeaderSwitch(rules.request), p.Key("requestHeaders")))
+	}
 	if d.Cache != nil {
 		out = append(out, c.elementSwitch(c.cacheElement(d.Cache, p.Key("cache")), p.Key("cache")))
 	}

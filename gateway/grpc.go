@@ -102,10 +102,11 @@ func (x *exchange) respondGRPC(res *http.Response) {
 	delete(h, "Content-Length") // over HTTP/1.1, trailers need chunked encoding
 	stream := http.Response{StatusCode: http.StatusOK, Body: res.Body, ContentLength: -1}
 	x.w.WriteHeader(http.StatusOK)
-	if !hasBody(&stream) {
-		_ = x.w.FlushError() // forces chunked encoding
+	err := x.w.FlushError() // a streaming client needs the headers first, and this forces chunked encoding
+	if err == nil && hasBody(&stream) {
+		err = x.w.copyBody(&stream, x.w.writeChunk)
 	}
-	if err := x.w.copyBody(&stream); err != nil {
+	if err != nil {
 		trailer = x.interruptGRPC(err)
 	} else if _, ok := grpcwire.StatusOf(res.Trailer); ok {
 		trailer = res.Trailer

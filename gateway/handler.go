@@ -201,7 +201,7 @@ func (x *exchange) forward(next nextHop) {
 	if x.body != nil && x.r.ProtoMajor < 2 {
 		x.body.fullDuplex = x.controller().EnableFullDuplex() == nil // continue without it if it is not supported
 	}
-	res, err := next.transport.RoundTrip(x.r) //nolint:bodyclose // res is nil if x.failover replaces it
+	res, err := next.transport.RoundTrip(x.r)
 	if x.failover != nil {
 		res, err, next = x.failover.res, x.failover.err, relayHop(nil)
 	}

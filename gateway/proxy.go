@@ -81,7 +81,7 @@ func (x *exchange) forwardInformational(status int, header textproto.MIMEHeader)
 // client's connection or stream, so that the client notices.
 func (x *exchange) respond(res *http.Response) {
 	if res.Body != nil {
-		defer res.Body.Close()
+		defer func() { _ = res.Body.Close() }() // send may replace it
 	}
 	if x.outcome == stats.OutcomeRelayed {
 		peerlink.RestoreResponse(res.Header)

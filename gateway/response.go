@@ -33,7 +33,7 @@ func (w *responseWriter) WriteHeader(status int) {
 		return
 	}
 	w.status = status
-	w.x.rules.EditResponse(w.Header())
+	w.x.rules.EditResponse(status, w.Header())
 	if w.shouldCloseConn() {
 		w.Header()["Connection"] = []string{"close"} // over HTTP/2, net/http turns this into GOAWAY
 	}
@@ -164,17 +164,8 @@ func (x *exchange) sendRefusal(status int, reason Reason, wait time.Duration, te
 	x.w.send(status, text, contentType)
 }
 
-// copyBody streams the response body to the client, flushing after each chunk. A
-// response that arrives in a single chunk is sent with a single write.
-func (w *responseWriter) copyBody(res *http.Response) error {
-	if !hasBody(res) || w.x.in.Method == http.MethodHead {
-		return nil
-	}
-	if res.ContentLength < 0 {
-		if err := w.FlushError(); err != nil { // a streaming client needs the headers before the first byte of the body
-			return err
-		}
-	}
+// copyBody passes the response body to write, chunk by chunk.
+func (w *responseWriter) copyBody(res *http.Response, write func(p []byte, last bool) error) error {
 	buffer := w.x.g.buffers.Get()
 	defer w.x.g.buffers.Put(buffer)
 	sent := int64(0)
@@ -184,7 +175,7 @@ func (w *responseWriter) copyBody(res *http.Response) error {
 		if res.ContentLength > 0 && sent > res.ContentLength { // 0 may also mean that the length was not set
 			return http.ErrContentLength
 		}
-		if err := w.writeChunk(buffer[:n], sent == res.ContentLength); err != nil {
+		if err := write(buffer[:n], sent == res.ContentLength); err != nil {
 			return err
 		}
 		if errors.Is(err, io.EOF) && sent >= res.ContentLength {

@@ -1,7 +1,6 @@
 package gateway
 
 import (
-	"io"
 	"net/http"
 )
 
@@ -18,35 +17,38 @@ func (x *exchange) checkBodySize() bool {
 	return x.rules.Exceeds(x.in.ContentLength) && x.refuse(ReasonLargeBody)
 }
 
-// send writes the status and the body of a response whose headers are complete.
+// send writes the status and the body of a response whose headers are complete. A response that arrives in a
+// single chunk is sent with a single write.
 func (x *exchange) send(res *http.Response) error {
-	if x.rules.MayCompress(res) && hasBody(res) && x.in.Method != http.MethodHead {
-		return x.sendCompressed(res)
+	if !hasBody(res) || x.in.Method == http.MethodHead {
+		x.w.WriteHeader(res.StatusCode)
+		return nil
 	}
-	x.w.WriteHeader(res.StatusCode)
-	return x.w.copyBody(res)
+	if x.rules.MayCompress(res) {
+		if sent, err := x.sendCompressed(res); sent {
+			return err
+		}
+	}
+	if x.w.WriteHeader(res.StatusCode); res.ContentLength < 0 {
+		if err := x.w.FlushError(); err != nil { // a streaming client needs the headers before the first byte of the body
+			return err
+		}
+	}
+	return x.w.copyBody(res, x.w.writeChunk)
 }
 
-func (x *exchange) sendCompressed(res *http.Response) (err error) {
-	buffer := x.g.buffers.Get()
-	defer x.g.buffers.Put(buffer)
-	x.g.compressor.Send(&x.w, x.r, func(w http.ResponseWriter) {
+func (x *exchange) sendCompressed(res *http.Response) (sent bool, err error) {
+	sent, err = x.g.compressor.Send(&x.w, x.r, res, func(w http.ResponseWriter) error {
 		w.WriteHeader(res.StatusCode)
-		_, err = io.CopyBuffer(partWriter{w, res.ContentLength < 0}, struct{ io.Reader }{res.Body}, buffer[:])
+		return x.w.copyBody(res, func(p []byte, _ bool) error {
+			if _, err := w.Write(p); err != nil || len(p) == 0 || res.ContentLength >= 0 {
+				return err
+			}
+			return http.NewResponseController(w).Flush() // the next part may take long
+		})
 	})
-	return err
-}
-
-// partWriter flushes each part of a response that may be a stream.
-type partWriter struct {
-	w        http.ResponseWriter
-	isStream bool
-}
-
-func (w partWriter) Write(p []byte) (int, error) {
-	n, err := w.w.Write(p)
-	if err == nil && w.isStream {
-		err = http.NewResponseController(w.w).Flush()
+	if sent && err == nil && x.in.ProtoMajor >= 2 {
+		err = x.w.FlushError() // while the stall timer still runs
 	}
-	return n, err
+	return sent, err
 }

@@ -62,7 +62,7 @@ func (x *exchange) upgradeResponse(res *http.Response) []byte {
 	clear(h)
 	headers.CopyEndToEnd(h, res.Header)
 	h["Connection"], h["Upgrade"] = []string{"Upgrade"}, res.Header["Upgrade"]
-	x.rules.EditResponse(h)
+	x.rules.EditResponse(http.StatusSwitchingProtocols, h)
 	record.SpellWebSocketHeaders(h)
 	var out bytes.Buffer
 	out.WriteString("HTTP/1.1 101 Switching Protocols\r\n")

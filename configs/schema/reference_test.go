@@ -130,6 +130,8 @@ func referenceValue(f yamldoc.Field) string {
 		return "duration, or `off`"
 	case *yamldoc.ZoneTime:
 		return "seconds, or a duration such as `1h30m`"
+	case *yamldoc.Size:
+		return "bytes, or a size such as `10MiB`"
 	case *yamldoc.Percent:
 		return "percentage, such as `50%`"
 	}

@@ -2,9 +2,12 @@ package yamldoc
 
 import (
 	"encoding/json"
+	"math"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/dustin/go-humanize"
 
 	"meridian/internal/network/dnswire"
 	"meridian/internal/text/duration"
@@ -95,6 +98,24 @@ func (z *ZoneTime) set(text string) bool {
 }
 
 func (ZoneTime) want() string { return "a number of seconds, or a duration such as 1h30m or 2w" }
+
+// Size is a number of bytes as it was written, such as 10MiB.
+type Size string
+
+// set refuses a comma, which may be a decimal point, and a unit such as m, which means MiB in nginx.
+func (s *Size) set(text string) bool {
+	*s = Size(text)
+	n, err := humanize.ParseBytes(text)
+	return err == nil && n <= math.MaxInt64 && !strings.Contains(text, ",") && strings.ContainsAny(text[len(text)-1:], "0123456789bB")
+}
+
+func (Size) want() string { return "a number of bytes, or a size such as 512KiB, 10MiB or 1GB" }
+
+// Bytes returns 0 for the zero Size.
+func (s Size) Bytes() int64 {
+	n, _ := humanize.ParseBytes(string(s)) // set has checked it
+	return int64(min(n, math.MaxInt64))
+}
 
 // Ignored is the type of keys that are accepted and ignored, so that users can paste
 // Azure's output into a document.

@@ -3,7 +3,6 @@
 package gateway
 
 import (
-	"bufio"
 	"compress/gzip"
 	"fmt"
 	"io"
@@ -22,9 +21,10 @@ import (
 const rulesDocument = `
 backends: [{name: app, url: %[1]q}]
 apiDefaults:
-  responseHeaders: {set: {X-Frame-Options: DENY}, remove: [X-Powered-By]}
+  responseHeaders: {set: {X-Frame-Options: DENY, Cache-Control: max-age=60}, remove: [X-Powered-By]}
   requestHeaders: {set: {X-Env: prod}}
   deny: [192.0.2.0/24]
+  forwardAuth: {url: "%[1]s/anyone", copyHeaders: [X_Group]}
   compress: true
 apis:
   - {name: site, path: /site, backend: app, maxBodySize: 1KiB, timeout: 500ms, requestHeaders: {remove: [X-Debug]}}
@@ -38,6 +38,7 @@ apis:
     backend: app
     cache: {defaultTtl: 1h}
     forwardAuth: {url: "%[1]s/verify", copyHeaders: [X-User]}
+  - {name: public, path: /public, backend: app, skipEnclosing: true}
   - {name: closed, path: /closed, backend: app, forwardAuth: {url: "http://%[2]s/verify"}}
 `
 
@@ -52,6 +53,13 @@ func serveRulesApp(w http.ResponseWriter, r *http.Request) {
 		} else if user != "anonymous" {
 			h.Set("X-User", user)
 		}
+	case "/anyone":
+	case "/group":
+		fmt.Fprint(w, r.Header["X_group"], r.Header["X-Group"])
+	case "/cut":
+		fmt.Fprint(w, page)
+		_ = http.NewResponseController(w).Flush()
+		panic(http.ErrAbortHandler)
 	case "/page":
 		h.Set("ETag", `"1"`)
 		http.ServeContent(w, r, "", time.Time{}, strings.NewReader(page))
@@ -60,7 +68,7 @@ func serveRulesApp(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprint(w, page)
 	case "/stream":
 		h.Set("Content-Type", r.URL.Query().Get("type"))
-		fmt.Fprintln(w, "first")
+		fmt.Fprint(w, r.URL.Query().Get("first"))
 		_ = http.NewResponseController(w).Flush()
 		<-r.Context().Done()
 	case "/slow":
@@ -128,6 +136,13 @@ func checkRules(t *testing.T, r *harness.Region) {
 		{path: "/account/me", headers: []string{"X-Session", "bob"}, want: "200 0 [prod] [] [bob] []"},
 		{path: "/account/me", headers: []string{"X-Session", "anonymous", "X-User", "root", "X_User", "root"}, want: "200 0 [prod] [] [] []"},
 		{path: "/account/me", show: "X-User", want: "302 "},
+		{path: "/ACCOUNT/a", show: "Location", want: "302 https://login.test/?rd=GET/account/a"},
+		{path: "/account/a/../b", show: "Meridian-Reason", want: "400 bad_path"},
+		{path: "/site/group", headers: []string{"X_Group", "root", "X-Group", "root"}, want: "200 [] []"},
+		{path: "/public/group", headers: []string{"X_Group", "root", "X-Group", "root"}, want: "200 [] []"},
+		{path: "/site/cut", headers: gzipped, want: "unexpected EOF"},
+		{path: "/site", show: "Cache-Control", want: "200 max-age=60"},
+		{path: "/unknown", show: "Cache-Control", want: "404 no-store"},
 		{path: "/closed", show: "Meridian-Reason", want: "502 forward_auth"},
 	} {
 		res := sendToRules(t, r, tt.path, tt.body, tt.headers...)
@@ -141,14 +156,17 @@ func checkRules(t *testing.T, r *harness.Region) {
 	}
 }
 
-// checkStreams reads the first line of responses that never end.
+// checkStreams reads the beginning of responses that never end.
 func checkStreams(t *testing.T, r *harness.Region) {
 	t.Helper()
-	for media, encoding := range map[string]string{"text/event-stream": "", "application/json": "gzip"} {
-		res := sendToRules(t, r, "/site/stream?type="+media, nil, "Accept-Encoding", "gzip")
-		line, err := bufio.NewReader(decoded(t, res)).ReadString('\n')
-		if res.Body.Close(); line != "first\n" || res.Header.Get("Content-Encoding") != encoding {
-			t.Errorf("%s: got %q and %v with the headers %v, want the first line with the encoding %q", media, line, err, res.Header, encoding)
+	for _, tt := range []struct{ media, first string }{
+		{"text/event-stream", strings.Repeat("x", 2000)}, {"application/json", "x"}, {"application/json", ""},
+	} {
+		res := sendToRules(t, r, "/site/stream?type="+tt.media+"&first="+tt.first, nil, "Accept-Encoding", "gzip")
+		got := make([]byte, len(tt.first))
+		_, err := io.ReadFull(res.Body, got)
+		if res.Body.Close(); string(got) != tt.first || res.Header["Content-Encoding"] != nil {
+			t.Errorf("%s: got %q and %v with the headers %v, want the first part unchanged", tt.media, got, err, res.Header)
 		}
 	}
 }

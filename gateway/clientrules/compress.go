@@ -12,6 +12,9 @@ import (
 	"meridian/gateway/headers"
 )
 
+// minSize is the length of the shortest body that is worth compressing.
+const minSize = gzhttp.DefaultMinSize
+
 // maxCompressing limits the memory of the encoders, which need about 1 MiB each while a slow client is reading.
 const maxCompressing = 128
 
@@ -54,24 +57,39 @@ func isText(contentType string) bool {
 	return strings.HasPrefix(media, "text/") || strings.HasSuffix(media, "+json") || strings.HasSuffix(media, "+xml")
 }
 
-// Send calls send with a writer that compresses the response, if the client accepts that, the body is long
-// enough and an encoder is free. The headers of w must be complete.
-func (c *Compressor) Send(w http.ResponseWriter, r *http.Request, send func(http.ResponseWriter)) {
-	w.Header()["Vary"] = slices.Clip(w.Header()["Vary"]) // a cached response may share it
-	select {
-	case c.slots <- struct{}{}:
-		defer func() { <-c.slots }()
-		c.wrap(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { send(w) }))(weakETag{w}, r)
-	default:
-		w.Header().Add("Vary", "Accept-Encoding")
-		send(w)
+// Send calls send with a writer that compresses a response for which MayCompress is true, and reports whether it has.
+// It does not if the client has not asked for that, the body is short or a stream, or no encoder is free. The headers
+// of w must be complete. Send may replace res.Body.
+func (c *Compressor) Send(w http.ResponseWriter, r *http.Request, res *http.Response, send func(http.ResponseWriter) error) (sent bool, err error) {
+	h := w.Header()
+	h["Vary"] = slices.Clip(h["Vary"]) // a cached response may share it
+	mayAccept := slices.ContainsFunc(r.Header["Accept-Encoding"], func(list string) bool { return strings.Contains(list, "gzip") })
+	isLong := res.ContentLength >= minSize
+	if mayAccept && res.ContentLength < 0 {
+		res.Body, isLong = peek(res.Body)
 	}
+	if mayAccept && isLong {
+		select {
+		case c.slots <- struct{}{}:
+			defer func() { <-c.slots }()
+			out := &compressedWriter{ResponseWriter: w}
+			c.wrap(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { out.err = send(w) }))(out, r)
+			return true, out.err
+		default:
+		}
+	}
+	h.Add("Vary", "Accept-Encoding")
+	return false, nil
 }
 
-// weakETag marks the ETag of a compressed response as weak, because it identifies other bytes (RFC 9110 §8.8.3.3).
-type weakETag struct{ http.ResponseWriter }
+// compressedWriter receives the output of the encoder.
+type compressedWriter struct {
+	http.ResponseWriter
+	err error // why the body is incomplete
+}
 
-func (w weakETag) WriteHeader(status int) {
+// WriteHeader marks the ETag as weak, because it identifies other bytes (RFC 9110 §8.8.3.3).
+func (w *compressedWriter) WriteHeader(status int) {
 	h := w.Header()
 	if tag := h.Get("ETag"); h["Content-Encoding"] != nil && strings.HasPrefix(tag, `"`) {
 		h.Set("ETag", "W/"+tag)
@@ -79,5 +97,13 @@ func (w weakETag) WriteHeader(status int) {
 	w.ResponseWriter.WriteHeader(status)
 }
 
+// Write leaves out the end of an incomplete body, which would make it look complete.
+func (w *compressedWriter) Write(p []byte) (int, error) {
+	if w.err != nil {
+		return 0, w.err
+	}
+	return w.ResponseWriter.Write(p)
+}
+
 // Unwrap lets http.ResponseController flush the response.
-func (w weakETag) Unwrap() http.ResponseWriter { return w.ResponseWriter }
+func (w *compressedWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }

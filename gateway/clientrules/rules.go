@@ -1,6 +1,11 @@
 package clientrules
 
-import "net/http"
+import (
+	"net/http"
+	"slices"
+
+	"meridian/gateway/headers"
+)
 
 // Rules are immutable. A nil *Rules changes nothing.
 type Rules struct {
@@ -10,13 +15,20 @@ type Rules struct {
 	Compress bool
 }
 
-// EditResponse changes the headers of a response.
-func (r *Rules) EditResponse(h http.Header) {
+// EditResponse changes the headers of a response. It adds to Vary, and does not make a response cacheable that
+// is an error or a temporary redirect.
+func (r *Rules) EditResponse(status int, h http.Header) {
 	if r == nil {
 		return
 	}
+	isLasting := status < http.StatusFound || status == http.StatusNotModified || status == http.StatusPermanentRedirect
 	for name, values := range r.Headers {
-		h[name] = values[:len(values):len(values)] // a nil entry also keeps the server from adding the header
+		switch {
+		case name == "Vary" && values != nil:
+			h[name] = slices.Concat(h[name], values)
+		case isLasting, name != "Cache-Control" && name != "Expires", headers.ContainsToken(values, "no-store"):
+			h[name] = slices.Clip(values) // a nil entry also keeps the server from adding the header
+		}
 	}
 }
 

@@ -20,9 +20,9 @@ type Config struct {
 	Backends   backend.Config
 	Program    *policy.Program // optional policies of the scope above all APIs; its on-error runs for requests that match no API
 	Default    string          // optional backend for requests that match no API; it receives the client's Host
-	// OnlyAPIs refuses those requests instead, because Default would lack the access checks that all APIs have.
+	// OnlyAPIs refuses requests that match no API, because Default would lack the access checks that all APIs have.
 	OnlyAPIs    bool
-	ClientRules *clientrules.Rules // for those requests; may be nil
+	ClientRules *clientrules.Rules // for requests that match no API; may be nil
 
 	// LeadsToGateways reports whether a host name resolves to the service's own gateways. It may be nil.
 	LeadsToGateways func(host string) bool

@@ -177,7 +177,7 @@ func (p *Pipeline) Verifier() (*jwt.Verifier, jwt.Sender) {
 	return p.o.Services.JWT, p.o.Services.KeySender()
 }
 
-// ClientRules returns those of the API that a request is for, or nil.
+// ClientRules returns the client rules of the API that a request is for, or nil.
 func (p *Pipeline) ClientRules(r *http.Request) *clientrules.Rules {
 	g := p.live.Load()
 	if g == nil || !g.hasClientRules {

@@ -2,13 +2,14 @@ package policy
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"maps"
 	"net/http"
 	"net/url"
-	"slices"
 	"strings"
 	"time"
+
+	"meridian/gateway/policy/expr"
 )
 
 const forwardAuthName = "forward-auth"
@@ -21,24 +22,27 @@ type ForwardAuth struct {
 }
 
 // NewForwardAuthSwitch returns a switch that passes a request if the server responds with 2xx. Any other response
-// goes to the client, who may be sent to a sign-in page.
-func NewForwardAuthSwitch(o ForwardAuth, scope Scope) Switch {
+// goes to the client, who may be sent to a sign-in page. global has the global policies, and may be nil.
+func NewForwardAuthSwitch(o ForwardAuth, scope Scope, global *Program) Switch {
 	facts := &accessFacts{guards: []Guard{{Test: forwardAuthName + " " + o.URL.String()}}}
-	for _, name := range o.CopyHeaders { // otherwise a client could set it
-		facts.guards = append(facts.guards, Guard{Test: forwardAuthName + " copies " + name})
+	references := []Reference{{Kind: RefCallURL, Name: o.URL.String(), Scope: scope}}
+	for _, name := range o.CopyHeaders {
+		facts.guards = append(facts.guards, Guard{Test: forwardAuthName + " copies " + name}) // otherwise a client could set it
+		if scope != ScopeGlobal && global != nil && global.reads.Includes(expr.RequestHeaders+"."+name) {
+			references = append(references, Reference{Kind: RefExposed, Name: "the header " + name + ", which the global policy reads", Scope: scope})
+		}
 	}
-	return Switch{
-		step:       step{name: forwardAuthName, path: forwardAuthName, scope: scope, run: o.run, access: facts},
-		settings:   fmt.Sprint(o),
-		references: []Reference{{Kind: RefCallURL, Name: o.URL.String(), Scope: scope}},
+	flow := func(a *analysis, s *flowState) *flowState {
+		a.found.AuthURLs = append(a.found.AuthURLs, o.URL)
+		return s
 	}
+	s := step{name: forwardAuthName, path: forwardAuthName, scope: scope, run: o.run, access: facts, flow: flow}
+	return Switch{step: s, settings: fmt.Sprint(o), references: references}
 }
 
 func (o ForwardAuth) run(ctx context.Context, r *run) error {
 	h := r.x.Request.HTTP.Header
-	maps.DeleteFunc(h, func(name string, _ []string) bool { // some backends read X_User as X-User
-		return slices.Contains(o.CopyHeaders, http.CanonicalHeaderKey(strings.ReplaceAll(name, "_", "-")))
-	})
+	deleteHeaders(h, o.CopyHeaders)
 	call := &externalCall{step: r.step, request: o.request(r), options: SendOptions{Timeout: o.Timeout}}
 	if r.x.DryRun {
 		return r.did(call.String() + ": not sent, assuming status 200")
@@ -49,8 +53,8 @@ func (o ForwardAuth) run(ctx context.Context, r *run) error {
 		resp, body, err = call.fetch(ctx, r.x.Services, r.x.Memory)
 		return err
 	})
-	switch {
-	case err != nil && ctx.Err() == nil:
+	switch _, lacksMemory := errors.AsType[*expr.Error](err); {
+	case err != nil && ctx.Err() == nil && !lacksMemory:
 		return &Failure{Reason: ReasonConnection, Message: err.Error(), Status: http.StatusBadGateway, Refusal: "forward_auth"}
 	case err != nil:
 		return err
@@ -80,9 +84,11 @@ func (o ForwardAuth) request(r *run) *http.Request {
 		delete(h, name)
 	}
 	h.Set("X-Forwarded-Method", from.HTTP.Method)
-	h.Set("X-Forwarded-Uri", from.Original.RequestURI())
-	if h["X-Forwarded-Host"] == nil {
-		h.Set("X-Forwarded-Host", from.Original.Host)
+	// An API's path also matches other spellings, which the server's rules would miss.
+	uri := "/" + strings.TrimPrefix(strings.Trim(r.x.API.Path, "/")+from.HTTP.URL.EscapedPath(), "/")
+	if query := from.HTTP.URL.RawQuery; query != "" {
+		uri += "?" + query
 	}
+	h.Set("X-Forwarded-Uri", uri)
 	return &http.Request{Method: http.MethodGet, URL: new(*o.URL), Header: h, Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1}
 }

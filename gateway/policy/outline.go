@@ -20,6 +20,9 @@ func (p *Program) Outline() []OutlineEntry {
 	}
 	out := appendOutline(nil, inbound, p.switches, 0)
 	for s := range section(sectionCount) {
+		if s == backend {
+			out = appendOutline(out, s, p.headerSwitches, 0)
+		}
 		out = appendOutline(out, s, p.effective(s, len(p.levels)-1), 0)
 	}
 	return out

@@ -82,15 +82,16 @@ type block struct {
 // Program holds the linked policies of one API or operation. It is immutable and safe
 // for concurrent use.
 type Program struct {
-	switches []step // run before inbound
+	switches       []step // run before inbound
+	headerSwitches []step // run before backend
 
-	levels         []*Tree // outermost first
-	plain          bool    // the documents only forward the request
-	changesHeaders bool    // a switch does
-	handles        bool
-	shares         bool // inbound has a <cors>
-	last           step // forward-request that <base /> in the outermost backend section stands for
-	secrets        []string
+	levels   []*Tree // outermost first
+	plain    bool    // the documents only forward the request
+	asksAuth bool    // a switch is forward authentication
+	handles  bool
+	shares   bool // inbound has a <cors>
+	last     step // forward-request that <base /> in the outermost backend section stands for
+	secrets  []string
 
 	reads             expr.Reads // everything that the policies may read
 	inputs            expr.Reads // the part of reads that can affect a successful response
@@ -108,7 +109,7 @@ func Link(trees ...*Tree) *Program {
 	for _, t := range trees {
 		if t != nil {
 			p.levels = append(p.levels, t)
-			p.switches = append(p.switches, t.switches...)
+			p.addSwitches(t.switches)
 			p.secrets = append(p.secrets, t.secrets...)
 		}
 	}
@@ -118,10 +119,20 @@ func Link(trees ...*Tree) *Program {
 	}
 	p.collectReads()
 	p.findCORS()
-	p.handles, p.changesHeaders = acts(onError), slices.ContainsFunc(p.switches, changesHeaders)
+	p.handles = acts(onError)
 	forwards := p.effective(backend, top)
 	p.plain = !acts(inbound) && !acts(outbound) && !p.handles && len(forwards) == 1 && forwards[0].plain
 	return p
+}
+
+func (p *Program) addSwitches(all []step) {
+	for _, s := range all {
+		if s.name == headerSwitchName {
+			p.headerSwitches = append(p.headerSwitches, s)
+		} else {
+			p.switches, p.asksAuth = append(p.switches, s), p.asksAuth || s.name == forwardAuthName
+		}
+	}
 }
 
 // definingLevel returns the innermost level, from the given one outwards, that has its own section s. It returns -1
@@ -152,11 +163,15 @@ func (p *Program) effective(s section, level int) []step {
 
 // Plain reports whether the program only runs the default forward-request. The
 // caller may then send the request itself.
-func (p *Program) Plain() bool { return p == nil || p.plain && len(p.switches) == 0 }
+func (p *Program) Plain() bool {
+	return p == nil || p.plain && len(p.switches)+len(p.headerSwitches) == 0
+}
 
 // KeepsRequestHeaders reports whether the program leaves the request headers unchanged, so that
 // the caller need not copy them. That is the case if it has only switches that read them.
-func (p *Program) KeepsRequestHeaders() bool { return p == nil || p.plain && !p.changesHeaders }
+func (p *Program) KeepsRequestHeaders() bool {
+	return p == nil || p.plain && !p.asksAuth && p.headerSwitches == nil
+}
 
 // ReadsClientCertificate reports whether any of the program's policies reads the
 // certificate of the client.
@@ -167,7 +182,7 @@ func (p *Program) ReadsClientCertificate() bool {
 // ReadsPath reports whether any of the program's policies may read the path of the request.
 func (p *Program) ReadsPath() bool {
 	return p != nil &&
-		(p.reads.Includes("context.Request.Url.Path") || p.reads.Includes("context.Request.MatchedParameters"))
+		(p.asksAuth || p.reads.Includes("context.Request.Url.Path") || p.reads.Includes("context.Request.MatchedParameters"))
 }
 
 // Handles reports whether on-error does anything.

@@ -12,6 +12,7 @@ import (
 type Requirements struct {
 	Destinations
 	BaseURLs     []*url.URL
+	AuthURLs     []*url.URL // of forward authentication
 	Providers    [][]string // the key URLs of each identity provider
 	Issuers      []jwt.Expectation
 	Dependencies []Dependency

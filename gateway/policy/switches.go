@@ -33,7 +33,7 @@ func (l *Literal) element(src *source) *element {
 
 // Switch is an inbound policy that is set on an API in the service document. Switches run
 // before the policy documents of all scopes, so a document without <base /> cannot skip them.
-// Only those that changesHeaders names may change the request headers.
+// Only forward authentication and the header switch may change the request headers.
 type Switch struct {
 	step       step
 	settings   string // part of the keys of cached responses
@@ -64,8 +64,6 @@ func varyByOrigin(cors runner) runner {
 		return err
 	}
 }
-
-func changesHeaders(s step) bool { return s.name == "set-header" || s.name == forwardAuthName }
 
 // At returns the switch with the position that traces show.
 func (s Switch) At(file string, line, column int) Switch {
@@ -125,10 +123,16 @@ func (t *Tree) WithSwitches(list []Switch) *Tree {
 
 // wholeSection runs the current section of all scopes, starting with the switches.
 func (r *run) wholeSection(ctx context.Context) error {
-	if r.section == inbound {
-		if err := r.steps(ctx, r.p.switches); err != nil {
-			return err
-		}
+	var switches []step
+	switch r.section {
+	case inbound:
+		switches = r.p.switches
+	case backend:
+		switches = r.p.headerSwitches
+	default:
+	}
+	if err := r.steps(ctx, switches); err != nil {
+		return err
 	}
 	return r.part(ctx, len(r.p.levels)-1)
 }

@@ -114,23 +114,10 @@ func (mg *merger) merge(ctx context.Context, l *snapshot.Live, d *submission, by
 }
 
 // limitToScope keeps a merge away from the objects of teams with files of their own, and a team's merge from all
-// others. A file with one of d's profiles is probably a copy of d, so its other objects count as drift.
+// others. The objects that only a copy of d has count as drift.
 func (mg *merger) limitToScope(l *snapshot.Live, d *submission, profiles []string, in *merge.Input) {
-	listed, copied, teams := map[string]bool{}, map[string]bool{}, []string(nil)
 	all := mg.sources.List()
-	for _, s := range all.Sources {
-		if s.Is(&d.source) || s.IsPartOf(&d.source) {
-			continue
-		}
-		objects := listed
-		if s.SharesProfile(&d.source) {
-			objects = copied
-		}
-		for _, object := range s.Objects {
-			objects[object] = true
-		}
-		teams = append(teams, profilesIn(s.Objects)...)
-	}
+	listed, copied, teams := otherFiles(all, &d.source)
 	isTaken := func(object string) bool { return listed[object] || copied[object] }
 	if all.UpTo(l.Version.Seq).Find(d.source.Is) == nil && slices.ContainsFunc(d.source.Objects, isTaken) {
 		in.Bases = slices.Insert(in.Bases, 0, &merge.Document{}) // two files must not replace each other's objects
@@ -147,6 +134,26 @@ func (mg *merger) limitToScope(l *snapshot.Live, d *submission, profiles []strin
 		}
 		return teams == nil || !mg.owners.index(l.Generation).Owns(teams, object)
 	}
+}
+
+// otherFiles returns the objects and the profiles in the other files of teams. A file with one of the profiles of own
+// is probably a copy of it.
+func otherFiles(all *sources.List, own *sources.Source) (listed, copied map[string]bool, profiles []string) {
+	listed, copied = map[string]bool{}, map[string]bool{}
+	for _, s := range all.Sources {
+		if s.Is(own) || s.IsPartOf(own) {
+			continue
+		}
+		objects := listed
+		if s.SharesProfile(own) {
+			objects = copied
+		}
+		for _, object := range s.Objects {
+			objects[object] = true
+		}
+		profiles = append(profiles, profilesIn(s.Objects)...)
+	}
+	return listed, copied, profiles
 }
 
 func profilesIn(objects []string) (out []string) {

@@ -170,6 +170,9 @@ func (p localPlan) policyNeeds(r *policy.Requirements) (out []need) {
 		}
 		out = append(out, n)
 	}
+	for _, u := range r.AuthURLs {
+		out = append(out, need{resources: p.server("the forwardAuth server "+u.Hostname(), &backend.Backend{URL: u}).resources})
+	}
 	for _, d := range r.Dependencies {
 		switch d.Kind {
 		case policy.NeedsSecret:

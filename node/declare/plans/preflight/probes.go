@@ -89,13 +89,14 @@ func (c *Checker) groupsOf(g *snapshot.Generation, same unchanged, skipGateways 
 			add(server{Target: k.Target, primary: true, skip: k.LocalOnly && k.Location != here}, k.Location, string(k.ID))
 		}
 	}
-	if same.changed == nil || len(same.changed) > 0 {
-		c.addBackends(g, same, add)
-	}
+	c.addBackends(g, same, add)
 	return groups
 }
 
 func (c *Checker) addBackends(g *snapshot.Generation, same unchanged, add func(server, routing.LocationName, ...string)) {
+	if same.changed != nil && len(same.changed) == 0 {
+		return
+	}
 	// While the services stay the same, any new backend may replace any removed one.
 	all := fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, trafficKeys(g.Service), len(g.Service.Listeners))))
 	listeners := listenersByBackend(g.Service)
