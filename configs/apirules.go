@@ -41,7 +41,8 @@ func (r *apiRules) clientRules() *clientrules.Rules {
 // addRules returns inherited together with the keys of d.
 func (c *apiCompiler) addRules(inherited apiRules, d *APIRulesDocument, scope policy.Scope, p *yamldoc.Path) apiRules {
 	out := inherited
-	out.filters = slices.Concat(out.filters, c.addressFilter(d.Deny, "forbid", p.Key("deny")), c.addressFilter(d.Allow, "allow", p.Key("allow")))
+	out.filters = slices.Concat(out.filters,
+		c.addressFilter(d.Deny, "forbid", p.Key("deny")), c.addressFilter(d.Allow, "allow", p.Key("allow")))
 	if d.Allow != nil && len(d.Allow) == 0 {
 		c.r.Fail(p.Key("allow"), "must list at least one address or network; to allow all clients, remove the key")
 	}

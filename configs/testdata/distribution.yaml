@@ -25,6 +25,10 @@ backends:
           expectedStatusCodeRanges: &ranges [{min: 200, max: 299}]
           customHeaders: &headers [{name: A, value: b}]
   - {name: probed, url: "http://three.test", probe: {expectedStatusCodeRanges: *ranges, customHeaders: *headers}}
+apiDefaults: {forwardAuth: &auth {url: "http://auth.test/verify"}}
+apis:
+  - {name: old, path: /old, redirect: {to: "https://new.test"}}
+  - {name: account, path: /account, backend: probed, forwardAuth: *auth}
 profiles:
   - {name: tcp, trafficRoutingMethod: Priority, monitorConfig: *tcp, endpoints: [{name: a, target: a.test, monitorConfig: *tcp}]}
   - {name: dns, trafficRoutingMethod: Priority, monitorConfig: *dns, endpoints: [{name: a, target: a.test, monitorConfig: *dns}]}

@@ -60,7 +60,9 @@ func isText(contentType string) bool {
 // Send calls send with a writer that compresses a response for which MayCompress is true, and reports whether it has.
 // It does not if the client has not asked for that, the body is short or a stream, or no encoder is free. The headers
 // of w must be complete. Send may replace res.Body.
-func (c *Compressor) Send(w http.ResponseWriter, r *http.Request, res *http.Response, send func(http.ResponseWriter) error) (sent bool, err error) {
+func (c *Compressor) Send(
+	w http.ResponseWriter, r *http.Request, res *http.Response, send func(http.ResponseWriter) error,
+) (sent bool, err error) {
 	h := w.Header()
 	h["Vary"] = slices.Clip(h["Vary"]) // a cached response may share it
 	mayAccept := slices.ContainsFunc(r.Header["Accept-Encoding"], func(list string) bool { return strings.Contains(list, "gzip") })

@@ -69,7 +69,8 @@ func (o *addresses) address(c *compiler, e *element) bool {
 		return true
 	}
 	if _, err := parseAddress(t.literal); t.program == nil && err != nil {
-		c.refuse(t.src, t.at, "address %q is not an IP address or a network such as 10.0.0.0/8; for a range, use <address-range from=\"…\" to=\"…\" />", t.literal)
+		c.refuse(t.src, t.at, "address %q is not an IP address or a network such as 10.0.0.0/8; "+
+			"for a range, use <address-range from=\"…\" to=\"…\" />", t.literal)
 		return false
 	}
 	o.single = append(o.single, t)

@@ -29,7 +29,8 @@ func NewForwardAuthSwitch(o ForwardAuth, scope Scope, global *Program) Switch {
 	for _, name := range o.CopyHeaders {
 		facts.guards = append(facts.guards, Guard{Test: forwardAuthName + " copies " + name}) // otherwise a client could set it
 		if scope != ScopeGlobal && global != nil && global.reads.Includes(expr.RequestHeaders+"."+name) {
-			references = append(references, Reference{Kind: RefExposed, Name: "the header " + name + ", which the global policy reads", Scope: scope})
+			check := "the check of the header " + name
+			references = append(references, Reference{Kind: RefExposed, Name: check, Scope: scope})
 		}
 	}
 	flow := func(a *analysis, s *flowState) *flowState {

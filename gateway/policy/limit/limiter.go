@@ -53,7 +53,8 @@ func New(o Options) *Limiter {
 	if o.Keys <= 0 {
 		o.Keys = defaultKeys
 	}
-	l := &Limiter{seed: maphash.MakeSeed(), random: rand.Float64, epoch: time.Now(), perShard: min(max(o.Keys, numShards), maxKeys) / numShards}
+	l := &Limiter{seed: maphash.MakeSeed(), random: rand.Float64, epoch: time.Now()}
+	l.perShard = min(max(o.Keys, numShards), maxKeys) / numShards
 	for i := range l.shards {
 		l.shards[i].counters = make(map[counterID]*counter)
 	}

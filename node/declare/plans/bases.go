@@ -129,7 +129,7 @@ func (mg *merger) searchHistory(l *snapshot.Live, d *merge.Document, sender stri
 
 // mistakes returns merge.Input.Undone for a base that is as new as the plan with the sequence number base.
 func (mg *merger) mistakes(ctx context.Context, l *snapshot.Live, base uint64) func(string) *merge.Mistake {
-	changes, reverted := mg.history.Changes(), map[uint64][]api.ObjectDiff{}
+	changes, reverted := mg.history.Changes(), map[uint64]map[string]*merge.Mistake{}
 	return func(object string) *merge.Mistake {
 		latest := changes.Of(object)
 		if len(latest) == 0 || latest[0].RevertsFrom == 0 {
@@ -140,16 +140,13 @@ func (mg *merger) mistakes(ctx context.Context, l *snapshot.Live, base uint64) f
 		}
 		undo := latest[0]
 		if _, known := reverted[undo.Seq]; !known {
-			reverted[undo.Seq] = nil
+			reverted[undo.Seq] = map[string]*merge.Mistake{}
 			if before, err := mg.syncer.Bundle(ctx, undo.Parent); err == nil {
-				reverted[undo.Seq] = merge.Merge(merge.Input{Document: before, Active: l.Bundle}).Changes
+				for _, c := range merge.Merge(merge.Input{Document: before, Active: l.Bundle}).Changes {
+					reverted[undo.Seq][c.Object] = &merge.Mistake{Text: c.Document, Plan: before, BeforeBase: undo.Seq <= base}
+				}
 			}
 		}
-		for _, c := range reverted[undo.Seq] {
-			if c.Object == object {
-				return &merge.Mistake{Text: c.Document, BeforeBase: undo.Seq <= base}
-			}
-		}
-		return nil
+		return reverted[undo.Seq][object]
 	}
 }

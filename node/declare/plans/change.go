@@ -14,6 +14,7 @@ import (
 	"meridian/node/declare/plans/planstore"
 	"meridian/node/declare/plans/plansync"
 	"meridian/node/declare/plans/primary"
+	"meridian/node/declare/plans/sources"
 	"meridian/node/state/snapshot"
 	"meridian/routing"
 )
@@ -197,8 +198,8 @@ func (ex *executor) requestedBundle(ctx context.Context, l *snapshot.Live, o cha
 	return b, nil
 }
 
-// document returns the document of a request. A copy of this node's rejected file stands for it, so that
-// an operator can apply it with --bypass or --overwrite.
+// document returns the document of a request. A copy of this node's file stands for it until that has been
+// applied, so that an operator can apply it with --bypass or --overwrite.
 func (ex *executor) document(l *snapshot.Live, o changeRequest) (*submission, error) {
 	d, err := ex.merger.parse(l, *o.Bundle, o.Terms)
 	if err != nil {
@@ -206,7 +207,11 @@ func (ex *executor) document(l *snapshot.Live, o changeRequest) (*submission, er
 	}
 	// If-Match shows that the sender has read the plan, except with a named file, which may be older than that.
 	d.knowsPlan = o.IfMatch != "" && o.Bundle.Name == "" && !d.bundle.Partial
-	if d.bundle.Partial || ex.file.source() != "file" || d.source.Node != "" || l.Rejected == "" {
+	if d.bundle.Partial || ex.file.source() != "file" || d.source.Node != "" {
+		return d, nil
+	}
+	known := ex.merger.sources.List().Find((&sources.Source{Node: ex.o.Node}).Is)
+	if l.Rejected == "" && (known == nil || known.Hash == d.bundle.Hash) {
 		return d, nil
 	}
 	if hash, _ := ex.file.hash(); hash != "" && hash == d.bundle.Hash {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"meridian/admin/api"
@@ -191,7 +192,7 @@ func (mg *merger) planFor(ctx context.Context, l *snapshot.Live, d *submission, 
 }
 
 // toResolve lists the conflicts, and the rest of each undone change that they are part of. A backend that an undo
-// has removed is of no use without its place in a pool.
+// has removed is of no use without its place in a pool, nor a file without the API that names it.
 func toResolve(changes planstore.Changes, r *merge.Result) (objects []string) {
 	undoOf := func(object string) uint64 {
 		if latest := changes.Of(object); len(latest) > 0 && latest[0].RevertsFrom != 0 {
@@ -205,7 +206,11 @@ func toResolve(changes planstore.Changes, r *merge.Result) (objects []string) {
 		objects, undos[undo] = append(objects, c.Object), undo != 0
 	}
 	for _, d := range r.Drift {
-		if !d.Conflict && d.Plan == "" && undos[undoOf(d.Object)] {
+		usesFile := slices.ContainsFunc(objects, func(object string) bool {
+			name, isFile := strings.CutPrefix(object, "file/")
+			return isFile && strings.Contains(d.Document, strconv.Quote(name)) && !strings.Contains(d.Plan, strconv.Quote(name))
+		})
+		if !d.Conflict && (d.Plan == "" || usesFile) && undos[undoOf(d.Object)] {
 			objects = append(objects, d.Object)
 		}
 	}

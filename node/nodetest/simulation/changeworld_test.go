@@ -222,6 +222,10 @@ func (r *changeRun) forcedChange() {
 		r.complete(r.submit(r.plan), limit)
 	default:
 		r.complete(r.rollBack(before, confirmation...), undoLimit)
+		if r.setup.service.useAPI && r.plan.policy == "" && r.plan.revision == 0 {
+			// The rollback has removed the policy file, so editing that would be a conflict.
+			r.complete(r.submit(r.plan), time.Second)
+		}
 	}
 	r.expectPlan("an undo or a repair restores service", 10*time.Second)
 	r.restoreFile()

@@ -32,8 +32,9 @@ type Input struct {
 
 // Mistake is the value that an undo has replaced.
 type Mistake struct {
-	Text       string // as in api.ObjectDiff
-	BeforeBase bool   // the undo is older than the base, so a document that repeats the value means it
+	Text       string          // as in api.ObjectDiff
+	Plan       *configs.Bundle // that had it
+	BeforeBase bool            // the undo is older than the base, so a document that repeats the value means it
 }
 
 // Result is the outcome of a merge. The active plan takes precedence in a conflict.
@@ -319,11 +320,11 @@ func (r *Result) conflicts(name string, v versions[string]) bool {
 	if r.in.Undone != nil {
 		undone = r.in.Undone(name)
 	}
-	base := v.bases[0]
-	if v.active == base {
-		return r.in.Unrelated || undone != nil && !undone.BeforeBase && repeats(undone.Text, v.document, v.active)
+	if v.active == v.bases[0] {
+		return r.in.Unrelated || undone != nil && !undone.BeforeBase && r.repeats(name, undone, v)
 	}
-	return undone == nil || undone.Text != base || !corrects(decode[any](base), decode[any](v.document), decode[any](v.active))
+	mayCorrect := undone != nil && undone.Text == v.bases[0] && undone.Text != "" && v.document != "" && v.active != ""
+	return !mayCorrect || r.repeats(name, undone, v)
 }
 
 func action(before, after string) string {

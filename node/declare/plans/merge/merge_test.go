@@ -90,7 +90,9 @@ func TestMerge(t *testing.T) {
 		{name: "overwriting all", others: "ttl: 5>>ttl: 7|" + canary, overwrite: api.OverwriteAll, want: canary},
 		{name: "another key after an undo", document: "region: westus2>>region: westeurope", others: "192.0.2.5>>192.0.2.6", undone: true, conflict: "backend/app"},
 		{name: "a record set after an undo", document: "TXT two>>TXT two\n  b 60 TXT more", others: "two>>old", undone: true, conflict: "recordSet/b:TXT"},
-		{name: "a file after an undo", document: "policies />>a /", others: "policies />>b /", undone: true, conflict: "file/one.xml"},
+		{name: "a comment after an undo", document: "<policies>><!-- a --><policies", others: "policies />>b /", undone: true, conflict: "file/one.xml"},
+		{name: "a corrected file", document: "policies />>a /", others: "policies />>b /", undone: true, want: "policies />>a /"},
+		{name: "a corrected record", document: "TXT two>>TXT new", others: "two>>old", undone: true, want: "TXT two>>TXT new"},
 		{name: "an added object after an undo", document: "ttl: 5>>ttl: 6", others: noShop, undone: true, conflict: "profile/shop"},
 		{name: "a correction after an undo", document: "ttl: 5>>ttl: 6", others: "ttl: 5>>ttl: 7", undone: true, want: "ttl: 5>>ttl: 6"},
 	} {
@@ -101,7 +103,7 @@ func TestMerge(t *testing.T) {
 			}
 			if tt.undone {
 				reverted := Merge(Input{Document: edited(t, ""), Active: in.Active}).Changes[0]
-				in.Undone = func(string) *Mistake { return &Mistake{Text: reverted.Document} }
+				in.Undone = func(string) *Mistake { return &Mistake{Text: reverted.Document, Plan: edited(t, "")} }
 			}
 			r := Merge(in)
 			if got := strings.Join(names(r.Conflicts()), " "); got != tt.conflict {
