@@ -123,7 +123,8 @@ func (m *schemaMaker) schema(t reflect.Type, r yamldoc.Rule) object {
 	case *yamldoc.ZoneTime:
 		return object{"anyOf": []any{object{"type": "integer", "minimum": 0}, object{"type": "string", "pattern": `^([0-9]+[smhdwSMHDW]?)+$`}}}
 	case *yamldoc.Size:
-		return object{"type": []any{"integer", "string"}, "minimum": 0, "pattern": `^[0-9.]+ ?([kKmMgGtT]i?)?[bB]?$`}
+		withUnit := object{"type": "string", "pattern": `^[0-9.]+ ?([kKmMgGtT]i?)?[bB]?$`}
+		return object{"anyOf": []any{object{"type": "integer", "minimum": 0}, withUnit}}
 	case *yamldoc.Percent:
 		return object{"type": "string", "pattern": `^([1-9][0-9]?|100)%$`}
 	case *yamldoc.Ignored:
