@@ -127,6 +127,7 @@ func newRoutes(o Options, m *metrics, closing <-chan struct{}, mux *http.ServeMu
 	r.addTraffic()
 	r.addSteering()
 	r.addActivation()
+	r.addMaintenance()
 	r.addLatency()
 	finishDocument(r.huma.OpenAPI())
 	return r

@@ -140,6 +140,7 @@ type setting struct {
 	over             string        // as given in the request
 	longest          time.Duration // maximum lease; 0 means no limit
 	closeConnections bool          // also close the open connections of a backend that is being disabled
+	page             string        // the page of a service that is put into maintenance
 }
 
 // set applies a setting.
@@ -160,7 +161,10 @@ func (r *routes) set(s setting, reason string, bypass []string) ordered[api.Chan
 // switches converts a setting to switches. If only a share of the clients is moved, the
 // object stays enabled. Any value other than off also clears the share.
 func (s *setting) switches() ([]api.Switch, error) {
-	out := api.Switch{Object: s.object, Property: s.property, Text: orNone(s.value), Reset: s.value == nil, CloseConnections: s.closeConnections}
+	out := api.Switch{
+		Object: s.object, Property: s.property, Text: orNone(s.value), Reset: s.value == nil,
+		CloseConnections: s.closeConnections, Page: s.page,
+	}
 	if s.closeConnections && out.Text != "Disabled" {
 		return nil, api.Errorf(api.Invalid, "closeConnections: is allowed only when disabled is true")
 	}

@@ -90,7 +90,7 @@ func (x *exchange) summary(now time.Time) stats.Request {
 	r := stats.Request{
 		Outcome: x.outcome, Reason: string(x.reason), Status: x.effectiveStatus(), Took: now.Sub(x.start),
 		Location: x.g.opts.Location, FromPeer: x.arrival.Relayed, Tunnel: x.w.tunnel,
-		Received: x.body.size() + x.tunneled, Sent: x.w.sent,
+		Received: x.body.size() + x.tunneled, Sent: x.w.sent, Planned: x.reason == ReasonMaintenance,
 	}
 	switch x.outcome {
 	case stats.OutcomeHere, stats.OutcomeRelayedIn:
@@ -98,7 +98,7 @@ func (x *exchange) summary(now time.Time) stats.Request {
 	case stats.OutcomeRelayed:
 		r.Location = string(x.route.Location)
 	}
-	if !r.Tunnel {
+	if !r.Tunnel && !r.Planned {
 		r.Aborted = (x.interrupted || x.w.failed) && x.clientGone()
 		r.Failed = !r.Aborted && (x.interrupted || r.Status >= http.StatusInternalServerError && x.outcome.IsTraffic())
 	}
@@ -113,6 +113,8 @@ func (x *exchange) classify(r *stats.Request) outlier.Result {
 	switch {
 	case result == outlier.Ignored, x.reason == ReasonSlowBody, x.reason == ReasonSlowClient, x.reason == ReasonBadBody:
 		return outlier.Ignored // the client is to blame
+	case r.Planned:
+		return outlier.Ignored
 	case x.reason == ReasonLargeBody && r.Failed:
 		return outlier.Ignored // the response had begun
 	case r.Aborted && x.w.status == 0 && x.body != nil && x.grpc == nil && 2*x.body.stall.Waited(x.now()) > r.Took:

@@ -133,6 +133,8 @@ func (x *exchange) dispatch() bool {
 	case x.arrival.Relayed:
 		x.outcome = stats.OutcomeRelayedIn
 		x.serveLocal()
+	case x.route.Reason == disposition.ReasonMaintenance:
+		x.sendMaintenancePage()
 	case action == disposition.Refuse:
 		x.refuse(x.route.Refusal())
 	case action == disposition.Relay && !x.route.Reason.FollowsActive():

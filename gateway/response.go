@@ -150,6 +150,15 @@ func (x *exchange) refuse(reason Reason) bool {
 // sendRefusal sends an error response. If text is nil, the body states the status and
 // the reason.
 func (x *exchange) sendRefusal(status int, reason Reason, wait time.Duration, text []byte, contentType string) {
+	x.startRefusal(reason, wait)
+	if text == nil {
+		text, contentType = []byte(strconv.Itoa(status)+" "+http.StatusText(status)+": "+string(reason)+"\n"), plainText
+	}
+	x.w.send(status, text, contentType)
+}
+
+// startRefusal sets the headers of an error response. If wait is 0, there is no Retry-After.
+func (x *exchange) startRefusal(reason Reason, wait time.Duration) {
 	x.outcome, x.reason = stats.OutcomeRefused, reason
 	h := x.w.Header()
 	clear(h)
@@ -158,10 +167,6 @@ func (x *exchange) sendRefusal(status int, reason Reason, wait time.Duration, te
 	if wait > 0 {
 		h.Set("Retry-After", strconv.Itoa(int((wait+time.Second-1)/time.Second)))
 	}
-	if text == nil {
-		text, contentType = []byte(strconv.Itoa(status)+" "+http.StatusText(status)+": "+string(reason)+"\n"), plainText
-	}
-	x.w.send(status, text, contentType)
 }
 
 // copyBody passes the response body to write, chunk by chunk.

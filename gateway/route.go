@@ -38,6 +38,8 @@ type Route struct {
 	Nodes    []string
 	OffSince time.Time     // for a late request, when the location was disabled; zero if unknown
 	TTL      time.Duration // TTL of the DNS answers for the host
+	Page     []byte        // for a service in maintenance, its own page, if it has one
+	Until    time.Time     // when that maintenance expires
 	// Activity is set by Gateway.WithActivity if only one location is active. Location and Nodes then
 	// are the other gateways that serve the host.
 	Activity Activity
@@ -79,6 +81,7 @@ const (
 	ReasonNoMatch       Reason = "no_match"           // a strict or residency profile has no location for the client
 	ReasonDrillLoss     Reason = "drill_loss"         // a drill simulates the loss of a region
 	ReasonDirectDenied  Reason = "direct_denied"      // the host is a direct name, and the client is not in an allowed network
+	ReasonMaintenance   Reason = "maintenance"        // the service is in maintenance
 	ReasonUnavailable   Reason = "relay_unavailable"  // no node accepted a connection
 	ReasonNotReady      Reason = "node_not_ready"     // the plan or the records of this node are out of date
 	ReasonNoActive      Reason = "no_active_location" // only one location may be active, and no gateway of it could be reached

@@ -12,6 +12,8 @@ func (x *exchange) judgeGateway() bool {
 		x.reason, x.detail = ReasonUnreachable, fmt.Sprintf("the address is served by its backup in %.64s", x.backup())
 	case x.says("disabled"):
 		x.reason, x.detail = ReasonOK, fmt.Sprintf("the gateway is healthy, and returns status %d because it is disabled", x.response.StatusCode)
+	case x.target.Check.Gateway && x.response.Header.Get("Meridian-Reason") == "maintenance":
+		x.reason, x.detail = ReasonOK, "the gateway is healthy, and the service is in maintenance"
 	case x.target.Check.Gateway && x.response.Header.Get("Meridian-Balancer") == "serving":
 		x.reason, x.detail = ReasonOK, fmt.Sprintf("status %d, but other gateways behind the load balancer are in service", x.response.StatusCode)
 	default:

@@ -19,7 +19,7 @@ import "time"
 // For one profile in a location, the object is profileLocation/shop/westus2, and the
 // properties are disableLocation and shedLocation. To stop the steering of one profile, the
 // object is profileSteering/shop. The property activeLocation of profileActivation/shop is a
-// location ID.
+// location ID, and the property maintenance of profileMaintenance/shop is true.
 type Switch struct {
 	Object   string
 	Property string
@@ -27,7 +27,8 @@ type Switch struct {
 	Reset    bool          // clear the overrides, so that the plan or the probes apply again
 	For      time.Duration // duration of the override; 0 means until it is cleared
 
-	CloseConnections bool // when disabling a backend, also close its open connections
+	CloseConnections bool   // when disabling a backend, also close its open connections
+	Page             string // when starting maintenance, the page that clients get
 
 	// Gradual marks the shed share of a location that is being enabled. If Over is set, the share
 	// falls to 0 in that time, and Text may be empty for the default.
@@ -75,6 +76,13 @@ type TargetPatch struct {
 type FreezeOrder struct {
 	For    string `json:"for" minLength:"1" maxLength:"32" doc:"Duration of the pause, such as 30m or PT30M" example:"30m"`
 	Reason string `json:"reason" minLength:"1" maxLength:"1024"`
+}
+
+// Maintenance is a request to put a service into maintenance.
+type Maintenance struct {
+	For    string `json:"for" minLength:"1" maxLength:"32" doc:"Duration of the maintenance, such as 30m or PT30M" example:"30m"`
+	Reason string `json:"reason" minLength:"1" maxLength:"1024" doc:"Reason for the maintenance. Clients do not see it"`
+	Page   string `json:"page,omitempty" doc:"HTML page of up to 10,000 bytes. Scripts in it do not run. By default, the current page is kept, or a built-in one is used"`
 }
 
 // Freeze reports whether automatic failover is paused.

@@ -509,6 +509,17 @@ func (c *Client) Thaw(ctx context.Context, t api.ChangeOptions) (api.Change, err
 	return c.remove(ctx, "/v1/freeze", nil, t)
 }
 
+// StartMaintenance puts a service into maintenance, or extends its maintenance.
+func (c *Client) StartMaintenance(ctx context.Context, profile string, m api.Maintenance, t api.ChangeOptions) (api.Change, error) {
+	m.Reason = t.Reason
+	return c.change(ctx, http.MethodPut, "/v1/profiles/"+url.PathEscape(profile)+"/maintenance", m, t)
+}
+
+// EndMaintenance ends the maintenance of a service.
+func (c *Client) EndMaintenance(ctx context.Context, profile string, t api.ChangeOptions) (api.Change, error) {
+	return c.remove(ctx, "/v1/profiles/"+url.PathEscape(profile)+"/maintenance", nil, t)
+}
+
 // Changes lists the changes that the node has accepted, newest first. A limit of 0 uses
 // the server's default.
 func (c *Client) Changes(ctx context.Context, limit int) (api.Changes, error) {

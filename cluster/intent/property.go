@@ -33,6 +33,8 @@ const (
 	// SteeringStopped ends and suspends the moves of automatic steering if it is "true". It applies
 	// to all profiles on the ServiceObject, and to one on a ProfileSteeringObject.
 	SteeringStopped Property = "steeringStopped"
+	// Maintenance makes gateways respond to the requests of a service with a page if it is "true".
+	Maintenance Property = "maintenance"
 	// ActiveLocation names the location that must be active for a profile with singleActive. No value
 	// is more restrictive than another, so the latest of several concurrent ones wins.
 	ActiveLocation Property = "activeLocation"
@@ -110,6 +112,8 @@ func (p Property) definition() (d definition, ok bool) {
 	case SteeringStopped:
 		kinds := string(ServiceObject) + " " + profileSteeringKind
 		d = definition{kinds: kinds, defaultText: "false", allowed: "true false", off: "true"}
+	case Maintenance:
+		d = definition{kinds: profileMaintenanceKind, defaultText: "false", allowed: "true false", off: "true"}
 	case ActiveLocation:
 		d = definition{kinds: profileActivationKind}
 	case Forgotten:

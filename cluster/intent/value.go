@@ -28,9 +28,10 @@ const (
 	nodeKind     = "node"
 	backendKind  = "backend"
 
-	profileLocationKind   = "profileLocation"
-	profileSteeringKind   = "profileSteering"
-	profileActivationKind = "profileActivation"
+	profileLocationKind    = "profileLocation"
+	profileSteeringKind    = "profileSteering"
+	profileActivationKind  = "profileActivation"
+	profileMaintenanceKind = "profileMaintenance"
 )
 
 // LocationObject returns the Object "location/<location>" for a location ID such as "westus2".
@@ -69,6 +70,9 @@ func (o Object) ProfileSteering() (profile string, ok bool) {
 // ProfileActivationObject returns the Object for the active location of a profile. It differs from
 // ProfileObject for the same reason as ProfileSteeringObject.
 func ProfileActivationObject(profile string) Object { return object(profileActivationKind, profile) }
+
+// ProfileMaintenanceObject returns the Object for the maintenance of a profile.
+func ProfileMaintenanceObject(profile string) Object { return object(profileMaintenanceKind, profile) }
 
 // EndpointObject returns the Object "endpoint/<profile>/<endpoint>".
 func EndpointObject(profile, endpoint string) Object { return object(endpointKind, profile, endpoint) }

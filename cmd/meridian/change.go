@@ -94,6 +94,12 @@ func changeSubject(c *api.Change) string {
 		return steeringSubject(c)
 	case "activeLocation":
 		return activationSubject(c)
+	case "maintenance":
+		_, profile, _ := strings.Cut(c.Object, "/")
+		if c.Value == "" {
+			return "end maintenance of " + profile
+		}
+		return "maintenance of " + profile
 	}
 	text := c.Object
 	if c.Kind == "drill" && c.Value != "" {

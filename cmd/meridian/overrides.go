@@ -58,6 +58,8 @@ func valueText(property, value string) string {
 		return "enabled"
 	case "frozen true":
 		return "frozen"
+	case "maintenance true":
+		return "in maintenance"
 	case "steeringStopped true":
 		return "stopped"
 	case "steeringStopped false":

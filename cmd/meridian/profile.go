@@ -21,7 +21,7 @@ func newProfile(a *globalFlags) *cobra.Command {
 	cmd := group("profile",
 		subcommand("list", runQuery(a, noArgument(withDefaultLimit((*client.Client).Profiles)), writeProfiles)),
 		subcommand("show NAME", runQuery(a, firstArgument((*client.Client).Profile), writeProfile)),
-		newProfileActivate(a), newProfileSwitchover(a), newProfileRelease(a),
+		newProfileActivate(a), newProfileSwitchover(a), newProfileRelease(a), newProfileMaintenance(a),
 	)
 	cmd.AddCommand(a.switchCommands(switchable{
 		argument: "NAME",

@@ -45,6 +45,7 @@ const (
 	ReasonNoMatch
 	ReasonNoLocation
 	ReasonLoss
+	ReasonMaintenance
 	ReasonDisabledStandby
 	ReasonStandby
 	ReasonSwitching

@@ -13,6 +13,7 @@ const (
 	Disabled                       // the location is out of service for the host's profile
 	Loss                           // a loss drill affects the profile in this location
 	Outage                         // an outage drill does
+	Maintenance                    // the service of the host is in maintenance
 	Unassigned                     // the plan does not include the node's location
 	Stopping                       // the node is shutting down
 	HandsOver                      // the same, and no load balancer has another gateway for its clients

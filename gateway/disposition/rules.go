@@ -43,6 +43,9 @@ func rules() [numReasons]rule {
 		action: Refuse, reason: ReasonLoss, code: "drill_loss", traits: late | probeDisabled,
 		text: "{location} is in a loss drill{profile}",
 	}, {
+		when: Maintenance, unless: Direct, action: Refuse, reason: ReasonMaintenance, code: "maintenance",
+		text: "the service is in maintenance",
+	}, {
 		anyOf: withdrawn, when: Inactive | ActiveElsewhere,
 		action: Relay, reason: ReasonDisabledStandby, code: "location_disabled", traits: late | followsActive,
 		text: "{node} is out of service{profile}, and another gateway is in the single active location",

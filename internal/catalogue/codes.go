@@ -3,6 +3,7 @@ package catalogue
 // The codes of problems. Scripts rely on them, so a released one never changes.
 const (
 	ServingNothing        = "serving_nothing"
+	InMaintenance         = "maintenance"
 	ServiceFailing        = "service_failing"
 	ServingBestEffort     = "serving_best_effort"
 	BoundaryDown          = "boundary_down"
@@ -182,4 +183,4 @@ const (
 	BeaconCertificateMissing = "beacon_certificate_missing"
 )
 
-const problemCount = 170
+const problemCount = 171

@@ -307,6 +307,11 @@ func problems() [problemCount]Problem {
 		},
 
 		{
+			Code: InMaintenance, Severity: Info, Kind: Gateways,
+			Advice: "Gateways respond to the requests of a service with its maintenance page. To end that early, run " +
+				"`meridian service maintenance NAME --off`.",
+		},
+		{
 			Code: ServiceFailing, Severity: Critical, Kind: Gateways,
 			Advice: "The service's requests [have stopped succeeding](../operate/monitoring.md#failing-services), or it has no " +
 				"usable backend. If the text names a change, undo it. Otherwise check the backends and the access log.",

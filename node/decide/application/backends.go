@@ -49,7 +49,7 @@ func assessBackends(l *snapshot.Live, gateways []gateway) backendFindings {
 		}
 	}
 	for _, id := range l.Service.Services {
-		name, locations := l.Service.Plan.Profiles[id].Name, gatewayLocations(l, id)
+		name, locations := l.Service.Plan.Profiles[id].Name, l.GatewayLocations(id)
 		targets, listeners := targetsOf(l, id, members)
 		if len(targets) == 0 {
 			targets, listeners = listeners, nil
@@ -122,16 +122,6 @@ func targetsOf(l *snapshot.Live, service routing.ProfileID, members map[string][
 		}
 	}
 	return apis, listeners
-}
-
-// gatewayLocations lists the locations to whose gateways a service sends clients.
-func gatewayLocations(l *snapshot.Live, service routing.ProfileID) (out []routing.LocationName) {
-	for _, e := range l.Endpoints(l.Tree(service)...) {
-		if at := e.Target.Location; at != "" && !slices.Contains(out, at) {
-			out = append(out, at)
-		}
-	}
-	return out
 }
 
 // stateIn judges the backends of a location by the reports of its own gateways, because the others

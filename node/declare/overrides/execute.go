@@ -31,11 +31,14 @@ func (o *Overrides) Switch(ctx context.Context, s []api.Switch, t api.ChangeOpti
 			Object: o.canonical(intent.Object(x.Object)), Property: intent.Property(x.Property), Text: x.Text, Reset: x.Reset, For: x.For,
 			By: t.By, Reason: t.Reason, Bypass: t.Bypass, Detail: detail,
 		}
+		var err error
 		if x.Gradual {
-			var err error
-			if c, err = o.withRamp(c, x.Over); err != nil {
-				return api.Change{}, err
-			}
+			c, err = o.withRamp(c, x.Over)
+		} else if c.Property == intent.Maintenance && !c.Reset {
+			c.Detail, err = o.pageDetail(c, x.Page)
+		}
+		if err != nil {
+			return api.Change{}, err
 		}
 		commands = append(commands, c)
 	}
@@ -205,7 +208,7 @@ func draft(g *snapshot.Generation, in intent.Input, commands []intent.Command) (
 			return nil, nil, api.Errorf(api.Invalid, "%v", err)
 		}
 		more, err := checkProfileLocation(g, in, c)
-		if err = cmp.Or(err, checkSteeringStop(g, in, c), checkActivation(g, in, c)); err != nil {
+		if err = cmp.Or(err, checkSteeringStop(g, in, c), checkActivation(g, in, c), checkMaintenance(g, in, c)); err != nil {
 			return nil, nil, err
 		}
 		notes = append(notes, more...)

@@ -29,6 +29,8 @@ func (o *Overrides) canonical(object intent.Object) intent.Object {
 		return intent.ProfileSteeringObject(profile)
 	case intent.ProfileActivationObject(text):
 		return intent.ProfileActivationObject(profile)
+	case intent.ProfileMaintenanceObject(text):
+		return intent.ProfileMaintenanceObject(profile)
 	case intent.EndpointObject(text, rest):
 		return intent.EndpointObject(profile, rest)
 	case intent.ProfileLocationObject(text, rest):

@@ -179,7 +179,7 @@ func (rm *remover) clearRemoved(ctx context.Context) {
 		return
 	}
 	terms := api.ChangeOptions{By: "plan", Reason: "the profile or the location was removed", Wait: api.WaitNone, Timeout: replica.NodeTimeout}
-	kinds := []string{"profileLocation", "profileSteering", "profileActivation"}
+	kinds := []string{"profileLocation", "profileSteering", "profileActivation", "profileMaintenance"}
 	var commands []intent.Command
 	for t := range l.Outcome.Effective {
 		mark := l.Outcome.At(intent.Target{Object: t.Object, Property: intent.Removing})

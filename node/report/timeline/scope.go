@@ -111,7 +111,7 @@ func locate(g *snapshot.Generation, subject string) (profile, location string) {
 	switch kind {
 	case "location":
 		return "", name
-	case "profile", "profileLocation", "profileSteering", "profileActivation":
+	case "profile", "profileLocation", "profileSteering", "profileActivation", "profileMaintenance":
 		profile, location, _ = strings.Cut(name, "/")
 	case "endpoint":
 		profile, _, _ = strings.Cut(name, "/")

@@ -49,6 +49,9 @@ func (vw *Views) profile(l *snapshot.Live, id routing.ProfileID) api.Profile {
 	if steering := intent.ProfileSteeringObject(out.Name); l.SteeringStop(steering) != nil {
 		out.Settings = append(out.Settings, vw.o.Overrides.Settings(l, steering, intent.SteeringStopped)...)
 	}
+	if m := l.MaintenanceOf(id); m != nil {
+		out.Settings = append(out.Settings, vw.o.Overrides.Settings(l, m.By.Object, intent.Maintenance)...)
+	}
 	if t := l.ActivationTarget(id); l.Outcome.Effective[t].By != nil {
 		out.Settings = append(out.Settings, vw.o.Overrides.Settings(l, t.Object, t.Property)...)
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"net/netip"
 	"slices"
@@ -111,7 +112,7 @@ func cannotProbe(name, why string) api.Problem {
 // healthChanged records that a backend has failed or recovered.
 // After a restart, it records a failed backend again, but not one that has recovered in the meantime.
 func (s *Server) healthChanged(t healthprobe.Transition) {
-	if t.Old != routing.Down && t.New != routing.Down || s.mayBePrivate(t.Target) {
+	if t.Old != routing.Down && t.New != routing.Down || s.mayBePrivate(t.Target) || s.inMaintenance(t.Target) {
 		return
 	}
 	state := t.New.String()
@@ -132,6 +133,9 @@ func (s *Server) healthChanged(t healthprobe.Transition) {
 func (s *Server) FollowProbes() {
 	results, failed := make(map[string]backend.Probe, s.probeCount.Load()), s.failed.Load()
 	for v := range s.probes.EachVerdict {
+		if s.inMaintenance(v.Target) {
+			continue
+		}
 		one := backend.Probe{Failing: v.Health == routing.Down, FailingAddresses: failingAddresses(&v)}
 		if one.Pending = v.Last.At.IsZero(); v.Last.OK() {
 			one.At, one.Took = v.Last.At, v.Last.Phases.Total-v.Last.Phases.Resolve
@@ -149,6 +153,22 @@ func (s *Server) FollowProbes() {
 	}
 	s.probeCount.Store(int64(len(results)))
 	s.pipeline.BackendState().Probed(results)
+}
+
+// followMaintenance hides the probe results of the backends that only services in maintenance use. Their
+// failure would otherwise raise alerts and move clients. The probes continue, so that the results are
+// current when the maintenance ends.
+func (s *Server) followMaintenance(l *snapshot.Live) {
+	idle := l.BackendsInMaintenance()
+	if before := s.idle.Swap(&idle); before == nil || !maps.Equal(*before, idle) {
+		s.FollowProbes()
+	}
+}
+
+// inMaintenance reports whether only services in maintenance use a backend.
+func (s *Server) inMaintenance(id healthprobe.TargetID) bool {
+	idle := s.idle.Load()
+	return idle != nil && len(*idle) > 0 && (*idle)[strings.ToLower(string(id))]
 }
 
 // mayBePrivate reports whether a backend is in another location and has never been reached
@@ -195,7 +215,7 @@ func (s *Server) failingBackends(l *snapshot.Live) (out []api.Problem) {
 			out = append(out, cannotProbe(name, why))
 		}
 		switch {
-		case v.Health != routing.Down && failing == 0, s.mayBePrivate(v.Target), isDisabled(l, name):
+		case v.Health != routing.Down && failing == 0, s.mayBePrivate(v.Target), s.inMaintenance(v.Target), isDisabled(l, name):
 		case v.Health == routing.Down:
 			state := fmt.Sprintf("is failing this gateway's health probes (%s)", v.Last.Reason)
 			if v.Last.OK() {

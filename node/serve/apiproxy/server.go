@@ -104,6 +104,7 @@ type Server struct {
 
 	remote  atomic.Pointer[map[string]bool] // the backends in the plan's other locations, by name
 	failed  atomic.Pointer[map[string]bool] // those that none of their own gateways can use; see updateStandby
+	idle    atomic.Pointer[map[string]bool] // see snapshot.Folding.BackendsInMaintenance
 	reached sync.Map                        // has the healthprobe.TargetID of each backend that has passed a probe
 
 	verifier     *jwt.Verifier
@@ -291,6 +292,7 @@ func (s *Server) apply() {
 		s.version = g.Service
 		s.opts.Counters.Wake()
 	}
+	s.followMaintenance(l)
 	s.pipeline.BackendState().SetOverrides(backendOverrides(l))
 	s.pipeline.BackendState().SetFrozen(snapshot.Frozen(l.Outcome))
 	s.pipeline.SetCutOff(l.Active.WithoutMajority())

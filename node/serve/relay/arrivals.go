@@ -20,6 +20,9 @@ func (rt *Router) Arrive(host string, client netip.Addr) (r gateway.Route) {
 		return gateway.Route{Decision: disposition.Decide(disposition.NoPlan, nil)}
 	}
 	facts := rt.nodeFacts(l) | rt.locationFacts(l, host, client)
+	if m := l.MaintenanceAt(host); m != nil {
+		facts, r.Page, r.Until = facts|disposition.Maintenance, m.Page, l.Folded.Add(m.By.Left())
+	}
 	r.Decision = disposition.Decide(facts, func() disposition.Facts { return rt.followDNS(l, host, client, facts, &r) })
 	if r.Action == disposition.Refuse {
 		r.Nodes = nil

@@ -29,6 +29,9 @@ func DescribeSetting(name string, p intent.Property, text string) string {
 		return set("true", "was paused", "was resumed")
 	case intent.SteeringStopped:
 		return describeSteeringStop(name, text)
+	case intent.Maintenance:
+		_, name, _ = strings.Cut(name, " ")
+		return "profile " + set("true", "is in maintenance", "is no longer in maintenance")
 	case intent.ActiveLocation:
 		return describeActivation(name, text)
 	case intent.Forgotten:

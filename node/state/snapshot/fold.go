@@ -52,6 +52,8 @@ type overrideSet struct {
 
 	allStopped bool                       // automatic steering is stopped for all profiles
 	stopped    map[routing.ProfileID]bool // it is stopped for these profiles
+
+	maintained map[routing.ProfileID]*Maintenance
 }
 
 // override is the combined override of an endpoint or a location.
@@ -270,6 +272,7 @@ func (g *Generation) overridesOf(o *intent.Outcome) overrideSet {
 		locations: map[routing.LocationID]override{}, health: map[healthprobe.TargetID]routing.Health{},
 		byProfile: map[routing.EndpointID]ProfileOverride{}, stopped: map[routing.ProfileID]bool{},
 		profilesAt: map[routing.LocationName]map[routing.ProfileID]ProfileOverride{}, outages: map[routing.LocationName]string{},
+		maintained: map[routing.ProfileID]*Maintenance{},
 	}
 	for t, e := range o.Effective {
 		r, _ := e.Layers[intent.Standing].Ramp()
@@ -289,6 +292,8 @@ func (g *Generation) overridesOf(o *intent.Outcome) overrideSet {
 			g.addProfileOverride(&out, t, &e)
 		case "service", "profileSteering":
 			g.addSteeringStop(&out, t, &e)
+		case "profileMaintenance":
+			g.addMaintenance(&out, t, &e)
 		case "profile":
 			if id, ok := g.Structure.ProfileID(routing.ProfileName(rest)); ok {
 				out.profiles[id] = switchOf(&e, Disabled)

@@ -77,6 +77,16 @@ func (g *Generation) Tree(id routing.ProfileID) []routing.ProfileID {
 	return routing.WalkProfiles(id, g.Index.childrenOf, nil)
 }
 
+// GatewayLocations lists the locations to whose gateways a service sends clients.
+func (g *Generation) GatewayLocations(service routing.ProfileID) (out []routing.LocationName) {
+	for _, e := range g.Endpoints(g.Tree(service)...) {
+		if at := e.Target.Location; at != "" && !slices.Contains(out, at) {
+			out = append(out, at)
+		}
+	}
+	return out
+}
+
 // Parts returns a profile, followed by the profiles that are used only through it.
 func (g *Generation) Parts(id routing.ProfileID) []routing.ProfileID {
 	return routing.WalkProfiles(id, g.Index.childrenOf, func(child routing.ProfileID, parts map[routing.ProfileID]bool) bool {

@@ -61,7 +61,7 @@ func (g *Generation) PlanText(t intent.Target) (text string, known bool) {
 			return "0", ok
 		}
 		return False, ok
-	case "profileSteering":
+	case "profileSteering", "profileMaintenance":
 		_, ok := g.Structure.ProfileID(routing.ProfileName(rest))
 		return False, ok
 	case "profileActivation":

@@ -180,7 +180,7 @@ func (c *Canary) watch(ctx context.Context, all judges, d time.Duration) string 
 		elapsed := time.Since(start)
 		passed := elapsed >= d
 		for s, j := range all {
-			if c.isWithheld(s.Profile) { // its requests are relayed on purpose
+			if c.isWithheld(s.Profile) { // its requests are relayed or refused on purpose
 				continue
 			}
 			now, final := c.read(s), elapsed >= 2*d
@@ -225,6 +225,9 @@ func (c *Canary) serveControl(_ context.Context, _ cluster.NodeID, s subject) (o
 func (c *Canary) isWithheld(name routing.ProfileName) bool {
 	l := c.o.Live()
 	id, known := l.Structure.ProfileID(name)
+	if known && l.MaintenanceOf(id) != nil {
+		return true
+	}
 	return known && l.AssessFor(id, c.o.Location).Withheld() && l.Active[name].Location != c.o.Location
 }
 

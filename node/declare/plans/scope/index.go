@@ -184,7 +184,7 @@ func (x *Index) owns(profiles []string, o object) bool {
 // to the given profiles. It is false for all kinds of object that cannot belong to a profile.
 func (x *Index) Owns(profiles []string, subject string) bool {
 	switch prefix, name, _ := strings.Cut(subject, "/"); prefix {
-	case "profile", "endpoint", "profileLocation", "profileSteering", "profileActivation":
+	case "profile", "endpoint", "profileLocation", "profileSteering", "profileActivation", "profileMaintenance":
 		name, _, _ = strings.Cut(name, "/")
 		return x.owns(profiles, x.profile(name))
 	case "target":

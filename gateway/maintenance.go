@@ -1,0 +1,34 @@
+package gateway
+
+import (
+	"net/http"
+	"time"
+)
+
+// defaultMaintenancePage does not include the reason of the override, which is meant for operators.
+const defaultMaintenancePage = `<!doctype html>
+<html lang="en">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<title>Down for maintenance</title>
+<h1>Down for maintenance</h1>
+<p>This service is down for planned maintenance. Please try again later.</p>
+</html>
+`
+
+// maxMaintenanceWait limits Retry-After, because maintenance often ends early.
+const maxMaintenanceWait = 5 * time.Minute
+
+// sendMaintenancePage refuses a request for a service that is in maintenance.
+func (x *exchange) sendMaintenancePage() {
+	page := x.route.Page
+	if len(page) == 0 {
+		page = []byte(defaultMaintenancePage)
+	}
+	if x.grpc != nil {
+		page = nil // it would become the status message
+	}
+	x.startRefusal(ReasonMaintenance, min(max(x.route.Until.Sub(x.start), time.Second), maxMaintenanceWait))
+	// An operator's token cannot change the service, so it must not run scripts on the service's origin.
+	x.w.Header().Set("Content-Security-Policy", "sandbox")
+	x.w.send(http.StatusServiceUnavailable, page, "text/html; charset=utf-8")
+}

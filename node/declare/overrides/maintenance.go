@@ -1,0 +1,48 @@
+package overrides
+
+import (
+	"encoding/json"
+
+	"meridian/admin/api"
+	"meridian/cluster/intent"
+	"meridian/configs"
+	"meridian/node/state/snapshot"
+)
+
+// pageDetail returns the detail of a command that starts maintenance. Without a new page, an
+// extension keeps the current one.
+func (o *Overrides) pageDetail(c intent.Command, page string) (json.RawMessage, error) {
+	if len(page) > intent.MaxPage {
+		return nil, api.Errorf(api.Invalid, "page: has %d bytes, and the limit is %d. Load images and styles from another host",
+			len(page), intent.MaxPage)
+	}
+	if page != "" {
+		return intent.PageDetail(page), nil
+	}
+	if l := o.opts.Publisher.Load(); l != nil {
+		if current := l.Outcome.At(intent.Target{Object: c.Object, Property: c.Property}).By; current != nil {
+			return current.Detail, nil
+		}
+	}
+	return nil, nil
+}
+
+// checkMaintenance validates a command if it starts or ends maintenance. Overrides can always be reset.
+func checkMaintenance(g *snapshot.Generation, in intent.Input, c intent.Command) error {
+	if c.Property != intent.Maintenance || c.Reset && hasOverride(in, c.Object) {
+		return nil
+	}
+	name := c.Object.Name()
+	id, err := g.NamedProfile(name)
+	switch {
+	case err != nil:
+		return err
+	case !g.IsService(id):
+		return api.Errorf(api.Invalid, "profile %s is only a part of a service; name the service that uses it (%s)",
+			name, configs.Listed(g.Users(id, id)))
+	case len(g.GatewayLocations(id)) == 0:
+		return api.Errorf(api.Invalid, "the clients of %s do not connect to gateways, so no page can be shown to them. "+
+			"To withdraw it from DNS, run: meridian service disable %[1]s", name)
+	}
+	return nil
+}
