@@ -16,7 +16,8 @@
 // under the same name with the suffix -paced. All proxies use the same ECDSA
 // certificate and TLS 1.3 with AES-128-GCM, and plain HTTP/1.1 to the backends.
 // Handshakes are not measured. The workloads backend-tls12 and backend-tls13 are
-// like http, but with TLS to the backends, and run only Meridian and nginx.
+// like http, but with TLS to the backends, and run only Meridian and nginx. The workloads
+// compress and forward-auth run Meridian, nginx and Caddy, each with its default gzip level.
 //
 // With -before, a second build of Meridian takes part. Ratios are taken within each
 // round (rig.PairedRatio). System calls and allocations per request are counted in a

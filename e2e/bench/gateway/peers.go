@@ -16,6 +16,7 @@ func (o *options) peers(c *certificate) []rig.Proxy {
 	if o.before != "" {
 		earlier := meridian()
 		earlier.Name, earlier.File = "before", o.before
+		earlier.Prepare = func(s rig.Setup) ([]string, error) { return prepareMeridian(s, "") }
 		all = append(all, earlier)
 	}
 	for i, p := range all {
@@ -43,7 +44,7 @@ func control() rig.Proxy {
 // and a sampled access log.
 func meridian() rig.Proxy {
 	return rig.Proxy{Name: "meridian", Metrics: true, Prepare: func(s rig.Setup) ([]string, error) {
-		return prepareMeridian(s, "")
+		return prepareMeridian(s, fmt.Sprintf(rulesAPIs, s.Backends[0]))
 	}}
 }
 
@@ -111,7 +112,16 @@ func prepareCaddy(s rig.Setup) ([]string, error) {
 }
 (proxy) {
 	bind 127.0.0.1
-	reverse_proxy %s %s {
+	encode /compress/* gzip
+	forward_auth /auth/* %[2]s {
+		uri /verify
+		copy_headers X-User
+		transport http {
+			compression off
+			keepalive_idle_conns_per_host 128
+		}
+	}
+	reverse_proxy %[2]s %[3]s {
 		lb_policy round_robin
 		header_up X-Request-Id {http.request.uuid}
 		transport http {
@@ -193,6 +203,17 @@ http {
     proxy_set_header X-Request-Id $request_id;
     proxy_ssl_protocols TLSv1.2 TLSv1.3;
     location / { proxy_pass http://orders; }
+    location /compress { gzip on; gzip_types text/plain; proxy_pass http://orders; }
+    location /auth {
+      auth_request /verify;
+      auth_request_set $user $upstream_http_x_user;
+      proxy_set_header Connection "";
+      proxy_set_header X-Forwarded-For $remote_addr;
+      proxy_set_header X-Request-Id $request_id;
+      proxy_set_header X-User $user;
+      proxy_pass http://orders;
+    }
+    location = /verify { internal; proxy_pass_request_body off; proxy_pass http://orders; }
     location /tls12 { proxy_pass https://tls12; }
     location /tls13 { proxy_pass https://tls13; }
   }

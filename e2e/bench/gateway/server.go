@@ -36,8 +36,7 @@ func answerBody() []byte { return bytes.Repeat([]byte("0123456789abcdef"), answe
 // backendCount is the number of backends: a pair each with plain HTTP, TLS 1.2 and TLS 1.3.
 const backendCount = 6
 
-// backend sends the same response to every request, at very low cost. It
-// supports only requests without a body.
+// backend sends prepared responses, at very low cost. It supports only requests without a body.
 func (o *options) backend(at netip.AddrPort) error {
 	l, err := net.Listen("tcp", at.String())
 	if err != nil {
@@ -49,31 +48,59 @@ func (o *options) backend(at netip.AddrPort) error {
 			return err
 		}
 	}
-	body := answerBody()
-	answer := fmt.Appendf(nil, "HTTP/1.1 200 OK\r\nServer: bench\r\nDate: %s\r\nContent-Type: text/plain\r\nCache-Control: no-store\r\nContent-Length: %d\r\n\r\n%s",
-		time.Now().UTC().Format(http.TimeFormat), len(body), body)
+	answers := responses{
+		plain: response("200 OK", "", answerBody()), page: response("200 OK", "", pageBody()),
+		verified: response("200 OK", "X-User: bench\r\n", nil), denied: response("401 Unauthorized", "", nil),
+	}
 	for {
 		c, err := l.Accept()
 		if err != nil {
 			return err
 		}
-		go answerAll(c, answer)
+		go answers.serve(c)
 	}
 }
 
-func answerAll(c net.Conn, answer []byte) {
+// responses are the complete responses of a backend.
+type responses struct{ plain, page, verified, denied []byte }
+
+func response(status, headers string, body []byte) []byte {
+	return fmt.Appendf(nil, "HTTP/1.1 %s\r\nServer: bench\r\nDate: %s\r\nContent-Type: text/plain\r\n"+
+		"Cache-Control: no-store\r\n%sContent-Length: %d\r\n\r\n%s",
+		status, time.Now().UTC().Format(http.TimeFormat), headers, len(body), body)
+}
+
+// to returns the response to a request line. A private path is denied until the user's header arrives.
+func (r *responses) to(line []byte) []byte {
+	switch {
+	case bytes.Contains(line, []byte("/page")):
+		return r.page
+	case bytes.Contains(line, []byte("/verify")):
+		return r.verified
+	case bytes.Contains(line, []byte("/private")):
+		return r.denied
+	}
+	return r.plain
+}
+
+func (r *responses) serve(c net.Conn) {
 	defer c.Close()
 	in := bufio.NewReaderSize(c, 16<<10)
+	var next []byte
 	for {
 		line, err := in.ReadSlice('\n')
-		if err != nil {
+		switch {
+		case err != nil:
 			return
-		}
-		if len(line) > 2 {
-			continue
-		}
-		if _, err := c.Write(answer); err != nil {
-			return
+		case next == nil:
+			next = r.to(line)
+		case string(line) == "X-User: bench\r\n":
+			next = r.plain
+		case len(line) <= 2:
+			if _, err := c.Write(next); err != nil {
+				return
+			}
+			next = nil
 		}
 	}
 }

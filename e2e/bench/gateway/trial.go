@@ -12,7 +12,7 @@ import (
 )
 
 // workloads lists the names that the flag -workloads accepts.
-const workloads = "http,https,h2,http-paced,https-paced,h2-paced,backend-tls12,backend-tls13"
+const workloads = "http,https,h2,http-paced,https-paced,h2-paced,backend-tls12,backend-tls13,compress,forward-auth"
 
 // trials returns the chosen workloads. All of them have the same number of
 // concurrent requests.
@@ -37,6 +37,7 @@ func (o *options) trials(c *certificate) []rig.Trial {
 			Exchange: exchangeWith("/tls1"+minor, ""),
 		})
 	}
+	out = append(out, o.ruleTrials()...)
 	return slices.DeleteFunc(out, func(t rig.Trial) bool { return !rig.Chosen(o.workloads, t.Name) })
 }
 
