@@ -16,6 +16,7 @@ require (
 	github.com/farsightsec/golang-framestream v0.3.0 // the framing of the query log
 	github.com/getkin/kin-openapi v0.154.0 // tests: validates requests and responses against openapi.json
 	github.com/go-jose/go-jose/v4 v4.1.9 // verifies and decrypts JSON Web Tokens
+	github.com/go-logr/logr v1.4.4 // passes the messages of the OpenTelemetry SDK to our log
 	github.com/gomodule/redigo v1.9.3 // the Redis client for the external cache
 	github.com/google/go-cmp v0.7.0 // tests: compares values
 	github.com/google/renameio/v2 v2.0.2 // replaces files atomically
@@ -40,6 +41,12 @@ require (
 	github.com/spf13/pflag v1.1.0 // lists flags for help texts and spelling suggestions
 	go.etcd.io/bbolt v1.5.1 // stores tables that are too large to rewrite on every change
 	go.etcd.io/raft/v3 v3.7.0 // agrees on the active locations of profiles with singleActive
+	go.opentelemetry.io/otel v1.48.0 // the attributes of spans, and W3C Trace Context
+	go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracegrpc v1.48.0 // exports spans over gRPC
+	go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracehttp v1.48.0 // exports spans over HTTP
+	go.opentelemetry.io/otel/sdk v1.48.0 // samples and batches spans
+	go.opentelemetry.io/otel/trace v1.48.0 // the OpenTelemetry tracing API
+	go.opentelemetry.io/proto/otlp v1.11.0 // tests: the messages and the gRPC service of an OTLP receiver
 	go.uber.org/goleak v1.3.0 // tests: detects leaked goroutines
 	go.yaml.in/yaml/v4 v4.0.0 // parses YAML, with line and column numbers for errors
 	golang.org/x/crypto v0.62.0 // encrypts secrets with XChaCha20-Poly1305
@@ -59,6 +66,7 @@ require (
 require (
 	cloud.google.com/go/compute/metadata v0.10.0 // indirect
 	github.com/beorn7/perks v1.0.1 // indirect
+	github.com/cenkalti/backoff/v7 v7.0.3 // indirect
 	github.com/cespare/xxhash/v2 v2.3.0 // indirect
 	github.com/cncf/xds/go v0.0.0-20260202195803-dba9d589def2 // indirect
 	github.com/cpuguy83/go-md2man/v2 v2.0.6 // indirect
@@ -66,9 +74,11 @@ require (
 	github.com/envoyproxy/protoc-gen-validate v1.3.3 // indirect
 	github.com/fxamacker/cbor/v2 v2.10.0 // indirect
 	github.com/go-json-experiment/json v0.0.0-20260213210345-44df1a37e875 // indirect
-	github.com/go-logr/logr v1.4.4 // indirect
+	github.com/go-logr/stdr v1.2.2 // indirect
 	github.com/go-openapi/jsonpointer v1.0.2 // indirect
 	github.com/google/btree v1.1.3 // indirect
+	github.com/google/uuid v1.6.0 // indirect
+	github.com/grpc-ecosystem/grpc-gateway/v2 v2.34.0 // indirect
 	github.com/hashicorp/errwrap v1.1.0 // indirect
 	github.com/hashicorp/go-immutable-radix v1.3.1 // indirect
 	github.com/hashicorp/go-metrics v0.7.0 // indirect
@@ -84,12 +94,17 @@ require (
 	github.com/russross/blackfriday/v2 v2.1.0 // indirect
 	github.com/sean-/seed v0.0.0-20170313163322-e2103e2c3529 // indirect
 	github.com/x448/float16 v0.8.4 // indirect
+	go.opentelemetry.io/auto/sdk v1.2.2 // indirect
+	go.opentelemetry.io/otel/exporters/otlp/otlptrace v1.48.0 // indirect
+	go.opentelemetry.io/otel/log v1.48.0 // indirect
+	go.opentelemetry.io/otel/metric v1.48.0 // indirect
 	go.yaml.in/yaml/v2 v2.4.4 // indirect
 	go.yaml.in/yaml/v3 v3.0.6 // indirect
 	go4.org/netipx v0.0.0-20231129151722-fdeea329fbba // indirect
 	golang.org/x/term v0.49.0 // indirect
 	golang.org/x/tools v0.54.0 // indirect
-	google.golang.org/genproto/googleapis/rpc v0.0.0-20260921155816-b14227669459 // indirect
+	google.golang.org/genproto/googleapis/api v0.0.0-20261202194610-22e8acf14972 // indirect
+	google.golang.org/genproto/googleapis/rpc v0.0.0-20261202194610-22e8acf14972 // indirect
 	gopkg.in/inf.v0 v0.9.1 // indirect
 	gopkg.in/yaml.v2 v2.4.0 // indirect
 	k8s.io/apimachinery v0.38.0 // indirect

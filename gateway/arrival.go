@@ -1,11 +1,13 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"net/netip"
 	"time"
 
+	"meridian/gateway/accesslog"
 	"meridian/gateway/headers"
 	"meridian/gateway/record"
 )
@@ -60,7 +62,7 @@ func (x *exchange) identify() bool {
 	return false
 }
 
-// assignIDs reads the trace ID of a request, and gives it a request ID unless it has a valid one.
+// assignIDs reads the trace ID of a request, gives it a request ID unless it has a valid one, and starts its span.
 func (x *exchange) assignIDs() {
 	var h http.Header
 	if x.present.IDs {
@@ -79,7 +81,16 @@ func (x *exchange) assignIDs() {
 	default:
 		x.arrival.ID = headers.NewRequestID()
 	}
+	x.startSpan()
 }
+
+// requestID returns the ID of the request in the access log, in its span and in error responses.
+func (x *exchange) requestID() string {
+	return cmp.Or(x.foreignID[:min(len(x.foreignID), accesslog.MaxText)], x.arrival.ID)
+}
+
+// addRequestID marks an error that this gateway has generated, so that it can be found in the access log.
+func (x *exchange) addRequestID(h http.Header) { h.Set(headers.RequestID, x.requestID()) }
 
 // applyProxyHeaders adopts the client address, scheme and host that a trusted proxy
 // reports.

@@ -19,7 +19,7 @@
 //  2. findRoute asks the Router, and dispatch serves the request locally, relays it or refuses it.
 //     Package disposition has the rules.
 //  3. forward sends it to Options.Local or to a peer, and streams the response back.
-//  4. finish cleans up, counts the request and logs it.
+//  4. finish cleans up, counts the request, logs it and ends its span (span.go).
 //
 // Options.Local hands a request back through record.Relayer if it has no usable backend.
 // The request is then relayed if a peer can serve it (failover.go). Automatic steering measures
@@ -57,4 +57,5 @@
 //   - peerlink: connections to other nodes, and their health
 //   - tunnel: WebSockets and other upgraded connections
 //   - stats and accesslog: counters, metrics and the access log
+//   - tracing: the export of spans to an OpenTelemetry collector
 package gateway

@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"log/slog"
 	"net/http"
 	"net/http/httptrace"
 	"time"
@@ -35,7 +36,7 @@ type exchange struct {
 	target  string // the request target as the client sent it
 	present headers.Present
 	marked  bool // the request has headerProbe, which any client can send
-	signed  bool // see Options.IsHealthCheck
+	signed  bool // see Options.IsHealthCheck; for a relayed request, the peer has checked it
 	probe   bool // the request is a health check of the plan
 
 	holdsShare     bool // takeShare has counted the request
@@ -47,9 +48,10 @@ type exchange struct {
 	relayedConn relayedConn         // the client connection of a relayed request
 	proxies     *headers.ProxyChain // original request as reported by a trusted proxy; nil for other peers
 	traceID     string
-	foreignID   string   // the X-Request-Id of the client, if it is not safe enough for Arrival.ID
-	certError   error    // why the client's certificate was refused
-	vouched     []string // the headers that a trusted proxy has set
+	recordSpan  func(name string, failed bool, attrs []slog.Attr) // nil unless the request has a sampled span
+	foreignID   string                                            // the X-Request-Id of the client, if it is not safe enough for Arrival.ID
+	certError   error                                             // why the client's certificate was refused
+	vouched     []string                                          // the headers that a trusted proxy has set
 	route       Route
 	rules       *clientrules.Rules // nil for a relayed request
 	unlocated   bool               // residency ignores the client's address

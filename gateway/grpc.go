@@ -114,7 +114,7 @@ func (x *exchange) respondGRPC(res *http.Response) {
 			headers.StripInternal(trailer)
 		}
 	}
-	x.grpc.recordStatus(trailer, grpcwire.Internal, "The backend ended the call without a gRPC status")
+	x.recordGRPCStatus(trailer, grpcwire.Internal, "The backend ended the call without a gRPC status")
 	headers.CopyTrailingMetadata(h, trailer)
 }
 
@@ -128,22 +128,23 @@ func (x *exchange) interruptGRPC(err error) http.Header {
 		panic(http.ErrAbortHandler)
 	}
 	trailer := http.Header{headerReason: {string(x.reason)}}
-	x.grpc.recordStatus(trailer, grpcwire.CodeFor(x.reason.Status()), "The stream was interrupted ("+string(x.reason)+")")
+	x.recordGRPCStatus(trailer, grpcwire.CodeFor(x.reason.Status()), "The stream was interrupted ("+string(x.reason)+")")
 	return trailer
 }
 
-// recordStatus records the status in h as that of the call. If h has none, it sets
+// recordGRPCStatus records the status in h as that of the call. If h has none, it sets
 // the given one first.
-func (c *grpcCall) recordStatus(h http.Header, code grpcwire.Code, message string) {
+func (x *exchange) recordGRPCStatus(h http.Header, code grpcwire.Code, message string) {
 	if given, ok := grpcwire.StatusOf(h); ok {
 		code = given
 	} else {
+		x.addRequestID(h)
 		h[grpcwire.HeaderStatus] = []string{strconv.Itoa(int(code))}
 		if len(h[grpcwire.HeaderMessage]) == 0 {
 			h[grpcwire.HeaderMessage] = []string{grpcwire.EncodeMessage(message)}
 		}
 	}
-	c.code, c.httpStatus = code, code.HTTPStatus()
+	x.grpc.code, x.grpc.httpStatus = code, code.HTTPStatus()
 }
 
 // sendTrailersOnly ends a call with a response that has a status but no messages. Unless
@@ -157,7 +158,7 @@ func (x *exchange) sendTrailersOnly(status int, body []byte, contentType string)
 	if !given {
 		message = errorMessage(status, body, contentType, h.Get(headerReason))
 	}
-	x.grpc.recordStatus(h, grpcwire.CodeFor(status), message)
+	x.recordGRPCStatus(h, grpcwire.CodeFor(status), message)
 	if !given && status >= http.StatusBadRequest {
 		x.grpc.httpStatus = status
 	}

@@ -214,9 +214,18 @@ func TestGRPCErrors(t *testing.T) {
 			{func(*http.Request) (*http.Response, error) { return nil, errors.New("test") }, codes.Unavailable, "502 Bad Gateway: local_failed", 1},
 		} {
 			r := connect(c.local, Limits{})
-			got := status.Convert(r.client.Invoke(t.Context(), "/test.Service/Method", &grpc_testing.Empty{}, &grpc_testing.Empty{}))
+			var trailer metadata.MD
+			empty := &grpc_testing.Empty{}
+			got := status.Convert(r.client.Invoke(t.Context(), "/test.Service/Method", empty, empty, grpc.Trailer(&trailer)))
 			if got.Code() != c.code || got.Message() != c.message {
 				t.Errorf("got %v, want %v %q", got, c.code, c.message)
+			}
+			wantID := r.logLine(t, "request_id")
+			if c.code == codes.InvalidArgument || c.code == codes.NotFound { // Options.Local has set the status
+				wantID = ""
+			}
+			if id := strings.Join(trailer["x-request-id"], ","); id != wantID {
+				t.Errorf("%v: got the request ID %q, want %q", c.code, id, wantID)
 			}
 			if got, want := r.logLine(t, "grpc_status"), fmt.Sprint(int(c.code)); got != want {
 				t.Errorf("%v: got grpc_status %s in the log, want %s", c.code, got, want)

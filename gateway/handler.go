@@ -255,6 +255,7 @@ func (x *exchange) finish() {
 	x.stopAwaiting()
 	x.interrupted = x.interrupted || recovered != nil
 	x.count()
+	x.endSpan()
 	x.grpc.finish()
 	if recovered != nil {
 		panic(http.ErrAbortHandler)

@@ -14,7 +14,7 @@ import (
 // logFields describes the exchange in the access log, omitting empty fields. The
 // query string is never logged, because it may contain secrets.
 func (x *exchange) logFields(w *accesslog.Line, took time.Duration) {
-	w.Text("request_id", cmp.Or(x.foreignID, x.arrival.ID))
+	w.Text("request_id", x.requestID())
 	w.Text("trace_id", x.traceID)
 	w.Text("location", x.g.opts.Location)
 	w.Text("outcome", string(x.outcome))

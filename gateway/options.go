@@ -113,6 +113,8 @@ type Options struct {
 
 	AccessLog io.Writer // receives lines of JSON; if it blocks, lines are dropped rather than delaying requests; nil disables the access log
 
+	Tracer Tracer // nil disables tracing
+
 	Redirect Redirect // from HTTP to HTTPS
 
 	Samples sampling.Sink // receives the round-trip times of clients; if nil, nothing is measured

@@ -54,6 +54,9 @@ const paramCounted = "&counted="
 // paramVouched is the parameter of the relay header that holds exchange.vouched, separated by dots.
 const paramVouched = "&vouched="
 
+// paramHealthCheck is the parameter of the relay header that replaces the signature of a health check.
+const paramHealthCheck = "&healthcheck=1"
+
 // setRelayHeaders adds the headers that describe the client to a peer.
 func (x *exchange) setRelayHeaders(counted []string) {
 	x.setHeader(x.r.Header, slotRelay, headerRelay, x.relayHeader("", counted))
@@ -69,6 +72,9 @@ func (x *exchange) relayHeader(params string, counted []string) string {
 	}
 	value := encodeRelayHeader(a) + paramVouched + strings.Join(x.vouched, ".") +
 		peerlink.RestoreParams(x.r) + connParams(x.conn) + params
+	if x.signed {
+		value += paramHealthCheck
+	}
 	if len(counted) > 0 {
 		value += paramCounted + strings.Join(counted, ".")
 	}
@@ -198,7 +204,7 @@ func (x *exchange) acceptRelayed() bool {
 	if _, ids, found := strings.Cut(values[0], paramCounted); found {
 		x.record.Counted = strings.Split(ids, ".")
 	}
-	x.isRepeat = strings.Contains(values[0], paramRepeat)
+	x.isRepeat, x.signed = strings.Contains(values[0], paramRepeat), strings.Contains(values[0], paramHealthCheck)
 	x.stripUnvouched(values[0])
 	x.assignIDs()
 	x.route = x.g.RouteRelayed()

@@ -33,11 +33,20 @@ func (w *responseWriter) WriteHeader(status int) {
 		return
 	}
 	w.status = status
+	if w.x.hasOwnError() {
+		w.x.addRequestID(w.Header())
+	}
 	w.x.rules.EditResponse(status, w.Header())
 	if w.shouldCloseConn() {
 		w.Header()["Connection"] = []string{"close"} // over HTTP/2, net/http turns this into GOAWAY
 	}
 	w.ResponseWriter.WriteHeader(status)
+}
+
+// hasOwnError reports whether the response is an error of this gateway or its policies, not of a backend or a peer.
+func (x *exchange) hasOwnError() bool {
+	generated := x.reason != "" || x.record.Generated && x.outcome != stats.OutcomeRelayed
+	return generated && x.effectiveStatus() >= http.StatusBadRequest
 }
 
 func (w *responseWriter) shouldCloseConn() bool {
@@ -160,6 +169,9 @@ func (x *exchange) sendRefusal(status int, reason Reason, wait time.Duration, te
 // startRefusal sets the headers of an error response. If wait is 0, there is no Retry-After.
 func (x *exchange) startRefusal(reason Reason, wait time.Duration) {
 	x.outcome, x.reason = stats.OutcomeRefused, reason
+	if x.arrival.ID == "" { // one of the first steps has refused the request
+		x.assignIDs()
+	}
 	h := x.w.Header()
 	clear(h)
 	h.Set(headerReason, string(reason))

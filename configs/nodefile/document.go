@@ -243,6 +243,9 @@ type GatewaySection struct {
 	TrustedProxyHeaders *[]string `json:"trustedProxyHeaders,omitempty" rule:"items=32"`
 	// Access log of the gateway. Default: no access log.
 	AccessLog *AccessLogSection `json:"accessLog,omitempty"`
+	// Export of OpenTelemetry traces. Default: none, unless OTEL_EXPORTER_OTLP_ENDPOINT or
+	// OTEL_EXPORTER_OTLP_TRACES_ENDPOINT is set.
+	Tracing *TracingSection `json:"tracing,omitempty"`
 	// Sources of access tokens for authentication-managed-identity. A policy without
 	// client-id uses the first one. Default: none.
 	Identities []IdentitySection `json:"identities,omitempty" rule:"items=64"`
@@ -287,6 +290,13 @@ type AccessLogSection struct {
 	// Maximum number of lines per second. Above this rate, only a sample of the requests is
 	// logged. Default: 1000.
 	Rate int `json:"rate,omitempty" rule:"min=1,max=1000000"`
+}
+
+// TracingSection configures the export of traces.
+type TracingSection struct {
+	// Base URL of an OTLP collector, such as http://collector:4318. The gateway sends spans to
+	// /v1/traces under it, or uses gRPC if OTEL_EXPORTER_OTLP_PROTOCOL is grpc.
+	Endpoint string `json:"endpoint" rule:"required,env,length=2048"`
 }
 
 // ListenerSection is one address on which a gateway accepts requests.

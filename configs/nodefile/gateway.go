@@ -26,7 +26,7 @@ const defaultLateRequestTimeout = yamldoc.Duration(time.Minute)
 func (g *GatewaySection) configured() bool {
 	return len(g.Listen) > 0 || g.advertises() || g.Backend != "" || len(g.Identities)+len(g.Loggers) > 0 || g.Backends.Refresh != 0 || g.Backends.RespectTTL || len(g.TrustedProxies) > 0 ||
 		g.RedirectToHTTPS || g.AccessLog != nil || g.Direct.Allow != nil || g.Limits != GatewayLimitsSection{} || g.Cache != NodeCacheSection{} ||
-		yamldoc.Or(g.LateRequestTimeout, 0) != 0
+		yamldoc.Or(g.LateRequestTimeout, 0) != 0 || g.Tracing != nil
 }
 
 // gateway compiles the gateway section. It returns nil if the node does not have the
@@ -52,6 +52,9 @@ func (c *compiler) gateway(role bool, allowed []netip.Prefix) *Gateway {
 		if out.AccessLog = log.File; log.File != "-" {
 			out.AccessLog = c.file(log.File)
 		}
+	}
+	if d.Tracing != nil {
+		out.TraceEndpoint = yamldoc.Parsed(c.r, d.Tracing.Endpoint, p.Key("tracing").Key("endpoint"), netparse.BackendURL)
 	}
 	if late := yamldoc.Or(d.LateRequestTimeout, defaultLateRequestTimeout); late != 0 {
 		out.Limits.LateRequests = c.timeout(late, 0, 4*time.Minute, p.Key("lateRequestTimeout"))

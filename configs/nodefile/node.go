@@ -146,6 +146,7 @@ type Gateway struct {
 	Kubeconfig      string         // path of the kubeconfig for Services; empty selects the pod's service account
 	TrustedProxies  []netip.Prefix // proxies that may state the client's address
 	AccessLog       string         // path of the access log; "-" for standard output, empty if disabled
+	TraceEndpoint   *url.URL       // base URL of the OTLP collector; nil leaves it to the environment
 
 	TrustedProxyHeaders []string // canonical names of the headers that TrustedProxies set
 }

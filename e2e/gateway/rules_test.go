@@ -149,6 +149,9 @@ func checkRules(t *testing.T, r *harness.Region) {
 		if got := ruleResult(t, res, tt.show); got != tt.want {
 			t.Errorf("%s %v: got %q, want %q", tt.path, tt.headers, got, tt.want)
 		}
+		if id := res.Header.Get("X-Request-Id"); (id != "") != (res.StatusCode >= http.StatusBadRequest) {
+			t.Errorf("%s: got status %d with the request ID %q, want one on errors only", tt.path, res.StatusCode, id)
+		}
 		frame := map[bool]string{false: "DENY", true: "SAMEORIGIN"}[strings.HasPrefix(tt.path, "/plain")]
 		if res.Header.Get("X-Frame-Options") != frame || res.Header["X-Powered-By"] != nil {
 			t.Errorf("%s: got the headers %v, want X-Frame-Options: %s and no X-Powered-By", tt.path, res.Header, frame)

@@ -9,7 +9,7 @@ import (
 // Size limits for client-supplied text in a line.
 const (
 	maxPath = 1024
-	maxText = 255
+	MaxText = 255
 	maxLine = 12 << 10 // enough even if every byte is escaped
 )
 
@@ -31,7 +31,7 @@ func (l *Line) key(name string) {
 }
 
 // Text adds a string field. It truncates a long value, and omits an empty one.
-func (l *Line) Text(name, value string) { l.text(name, value, maxText) }
+func (l *Line) Text(name, value string) { l.text(name, value, MaxText) }
 
 // Path is like Text, but allows a longer value.
 func (l *Line) Path(name, value string) { l.text(name, value, maxPath) }

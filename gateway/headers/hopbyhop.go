@@ -24,7 +24,7 @@ func hopByHop(name string) bool {
 // a client could have headers removed that identify it or that frame the body.
 func endToEnd(name string) bool {
 	switch name {
-	case "Content-Length", "Host", "Forwarded", "Via", cdnLoop, RequestID, TraceParent, headerTraceState:
+	case "Content-Length", "Host", "Forwarded", "Via", cdnLoop, RequestID, TraceParent, TraceState:
 		return true
 	}
 	return strings.HasPrefix(name, "X-Forwarded-") || isInternalHeader(name)

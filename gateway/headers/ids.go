@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"math/rand/v2"
+	"net/http"
+	"slices"
 	"strings"
 	"unicode/utf8"
 )
@@ -33,8 +35,8 @@ func NewRequestID() string {
 
 // W3C Trace Context, level 2.
 const (
-	TraceParent      = "Traceparent"
-	headerTraceState = "Tracestate"
+	TraceParent = "Traceparent"
+	TraceState  = "Tracestate"
 
 	parentLength    = 55 // length of a traceparent of version 00
 	maxParentLength = 512
@@ -58,6 +60,18 @@ func TraceID(parent string) string {
 		return ""
 	}
 	return trace
+}
+
+// SignsTraceContext reports whether a request has a signature that covers its trace context, which must then
+// reach the backend unchanged. AWS Signature Version 4, RFC 9421 and its drafts all list the signed headers by name.
+func SignsTraceContext(r *http.Request) bool {
+	h := r.Header
+	if h[TraceParent] == nil && h[TraceState] == nil {
+		return false
+	}
+	lists := slices.Concat(h["Authorization"], h["Signature-Input"], h["Signature"], r.URL.Query()["X-Amz-SignedHeaders"])
+	names := strings.ToLower(strings.Join(lists, " "))
+	return strings.Contains(names, "traceparent") || strings.Contains(names, "tracestate")
 }
 
 func lowerHex(s string) bool { return strings.Trim(s, "0123456789abcdef") == "" }

@@ -63,6 +63,7 @@ func (x *exchange) complete(resp *http.Response, h *host) {
 	if resp.Body == nil {
 		resp.Body = http.NoBody
 	}
+	x.rec.Generated = resp != h.last
 	if h.refused != nil && resp.StatusCode == h.refused.status {
 		x.rec.Reason = h.refused.reason
 		resp.Header.Set(headerReason, h.refused.reason)

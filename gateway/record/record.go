@@ -20,6 +20,7 @@ type Record struct {
 	Attempts    int            // total over all backends
 	Breaker     string         // why a circuit breaker rejected the request or tripped; empty if neither happened
 	Reason      string         // Meridian-Reason of a response that the gateway generated; otherwise empty
+	Generated   bool           // a policy or the cache has produced the response, not a backend
 	Cache       string         // result of the response cache; empty if the request did not reach it
 	BackendTime time.Duration  // time until the response headers of the last attempt
 

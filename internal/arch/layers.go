@@ -66,6 +66,7 @@ func layers() []layer {
 		{path: "gateway/repeat", allow: []string{"routing/outlier"}},
 		{path: "gateway/servercert", allow: []string{"internal/certfile"}},
 		{path: "gateway/stats", allow: []string{"routing", "routing/outlier", "internal/success"}},
+		{path: "gateway/tracing", allow: []string{"internal/loglimit", "internal/text/shorten"}},
 		{path: "gateway/wire/front", allow: []string{"internal/bufpool", "internal/network/epoll", "internal/network/rawio"}},
 		{path: "gateway/wire/h1", allow: []string{"internal/network/rawio", "internal/bufpool"}},
 		{path: "gateway/policy/jwt", allow: []string{"internal/loglimit"}},

@@ -11,6 +11,7 @@ import (
 	"meridian/gateway"
 	"meridian/gateway/pipeline"
 	"meridian/gateway/stats"
+	"meridian/gateway/tracing"
 	"meridian/node/base"
 	"meridian/node/base/lifecycle"
 	"meridian/node/base/members/nodereport"
@@ -119,7 +120,32 @@ func (g gatewayParts) bind(
 	if b.Relays != nil {
 		options.Relays = b.Relays
 	}
+	var err error
+	options.Tracer, err = newTracer(b)
+	if b.Startup.ContinueWithout("gateway.tracing", "requests are not traced", err) != nil {
+		return err
+	}
 	return g.edge.OpenGateway(options)
+}
+
+// newTracer returns nil if tracing is off. The tracer stops after the gateway, because it is created first.
+func newTracer(b *base.Stage) (gateway.Tracer, error) {
+	c := b.Config
+	if c.Gateway == nil {
+		return nil, nil
+	}
+	o := tracing.Options{
+		Endpoint: c.Gateway.TraceEndpoint, Node: c.Name, Version: b.Version, Logger: b.Log.With("component", "tracing"),
+	}
+	if !o.Enabled() {
+		return nil, nil
+	}
+	tracer, err := tracing.New(o)
+	if err != nil {
+		return nil, err
+	}
+	b.Group.OnStop("tracing", tracer.Shutdown)
+	return tracer, nil
 }
 
 func (g gatewayParts) fillReport(r *nodereport.Report, l *snapshot.Live) {

@@ -13,7 +13,8 @@ func Clear() {
 		"COLUMNS", "NO_COLOR", "NOTIFY_SOCKET", "KUBERNETES_SERVICE_HOST", "KUBERNETES_SERVICE_PORT",
 	}
 	for _, variable := range os.Environ() {
-		if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "MERIDIAN_") || slices.Contains(foreign, name) {
+		name, _, _ := strings.Cut(variable, "=")
+		if strings.HasPrefix(name, "MERIDIAN_") || strings.HasPrefix(name, "OTEL_") || slices.Contains(foreign, name) {
 			_ = os.Unsetenv(name) // fails only for a name that cannot be set
 		}
 	}

@@ -6,7 +6,9 @@ import (
 )
 
 func TestClear(t *testing.T) {
-	for name, want := range map[string]bool{"MERIDIAN_SERVERS": false, "NOTIFY_SOCKET": false, "CI": true, "E2E_ROUNDS": true} {
+	for name, want := range map[string]bool{
+		"MERIDIAN_SERVERS": false, "NOTIFY_SOCKET": false, "OTEL_EXPORTER_OTLP_ENDPOINT": false, "CI": true, "E2E_ROUNDS": true,
+	} {
 		t.Setenv(name, "a=b")
 		Clear()
 		if _, got := os.LookupEnv(name); got != want {

@@ -30,6 +30,7 @@ type GatewayOptions struct {
 	Relays     net.Listener // accepts connections that other nodes relay; nil without a cluster
 	Samples    sampling.Sink
 	Beacon     Beacon
+	Tracer     gateway.Tracer // nil disables tracing
 	Routed     gateway.Routed
 	GateOf     func(host string) gateway.Gate
 	ActivityOf func(host string) gateway.Activity
@@ -51,7 +52,7 @@ func (ed *Edge) OpenGateway(g GatewayOptions) (err error) {
 		Alternatives: ed.requestAlternatives, Streams: ed.relayedStreamHandler, Starting: ed.opts.APIs.ListingServices, Balanced: ed.opts.Router.Balanced, Samples: g.Samples, Beacon: g.Beacon,
 		Node: ed.opts.Node, Location: string(ed.opts.Location), NotReady: ed.opts.Router.NotReady, Restrict: ed.opts.Router.Restrict,
 		Relayed: ed.apis.Invalidate, HasAPI: ed.apis.HasAPI, RulesOf: ed.apis.ClientRules,
-		Stranded: ed.Stranded, ActivityOf: g.ActivityOf, Routed: g.Routed,
+		Stranded: ed.Stranded, ActivityOf: g.ActivityOf, Routed: g.Routed, Tracer: g.Tracer,
 		Random: g.Random, ServedNames: ed.servedNames, OpenFiles: fdlimit.Get(),
 		IsHealthCheck: ed.opts.Router.IsHealthCheck, TrustedHeaders: c.TrustedProxyHeaders,
 		Limits: ed.limits(), Trusted: c.TrustedProxies, Redirect: c.Redirect, ProfileOf: ed.countedProfile, GateOf: g.GateOf,
