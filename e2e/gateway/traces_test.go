@@ -13,7 +13,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -208,24 +207,25 @@ func TestTraces(t *testing.T) {
 			return diff == "", diff
 		})
 	}
-
-	// The gateway starts a trace for this request, and exports it before it stops.
-	id := strings.TrimPrefix(ruleResult(t, sendToRules(t, first, "/office", nil), "X-Request-Id"), "403 ")
-	if err := first.Stop(t, syscall.SIGTERM); err != nil {
-		t.Fatal(err)
-	}
-	log, _ := os.ReadFile(first.Path("access.log"))
-	logged := false
+	checkNewTrace(t, collector, first)
 	for _, s := range collector.all() {
-		traceID, path := hex.EncodeToString(s.TraceId), s.attrs["url.path"]
-		if traceID == unsampled || strings.HasPrefix(path, "/status") || strings.Contains(s.String(), "hunter2") {
+		isHealthCheck := strings.HasPrefix(s.attrs["url.path"], "/status")
+		if hex.EncodeToString(s.TraceId) == unsampled || isHealthCheck || strings.Contains(s.String(), "hunter2") {
 			t.Errorf("got the span %v, want none that is unsampled, of a health check or with a query", s)
 		}
-		if s.attrs["service.instance.id"] == first.Name && s.attrs["meridian.request_id"] == id {
-			logged = strings.Contains(string(log), fmt.Sprintf(`"request_id":%q,"trace_id":%q`, id, traceID))
-		}
 	}
-	if !logged {
-		t.Errorf("got no span for the request %q whose trace is in the access log:\n%s", id, log)
-	}
+}
+
+// checkNewTrace follows the request ID of an error to the trace that the gateway has started, and to the access log.
+func checkNewTrace(t *testing.T, collector *otlpReceiver, r *harness.Region) {
+	t.Helper()
+	id := strings.TrimPrefix(ruleResult(t, sendToRules(t, r, "/office", nil), "X-Request-Id"), "403 ")
+	hosttest.Eventually(t, harness.ConvergeTime, "the trace of the request "+id+" being logged", func() (bool, string) {
+		log, _ := os.ReadFile(r.Path("access.log"))
+		return slices.ContainsFunc(collector.all(), func(s receivedSpan) bool {
+			traceID := hex.EncodeToString(s.TraceId)
+			logged := strings.Contains(string(log), fmt.Sprintf(`"request_id":%q,"trace_id":%q`, id, traceID))
+			return logged && s.attrs["meridian.request_id"] == id && len(collector.tree(traceID, "", "")) == 2
+		}), string(log)
+	})
 }
