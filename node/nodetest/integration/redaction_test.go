@@ -235,7 +235,7 @@ func secretPolicies(replace *strings.Replacer) map[string]string {
 // fail, and searches all outputs and files of the node.
 func TestSecretsAreNeverShown(t *testing.T) {
 	t.Parallel()
-	echo, raw, pager := newEchoServer(t), startRawEcho(t), newEchoServer(t)
+	echo, raw, pager, collector := newEchoServer(t), startRawEcho(t), newEchoServer(t), newEchoServer(t)
 	echoHost := echo.Listener.Addr().String()
 	replace := strings.NewReplacer("ECHO", echoHost, "RAW", raw, "PORT", echoHost[strings.LastIndex(echoHost, ":")+1:])
 	w := newNodeDir(t, head+"locations: [{name: West US 2, primary: true}]")
@@ -243,7 +243,7 @@ func TestSecretsAreNeverShown(t *testing.T) {
 	w.write(t, "client.secret", marker+"client")
 	lines := allowLoopback + replace.Replace(`, accessLog: {file: access.log}, cache: {redis: {address: "RAW", passwordFile: redis.secret}},
   identities: [{clientId: a, tokenUrl: "http://ECHO/token", clientSecretFile: client.secret,
-    resources: ["https://partner.test"]}]`)
+    resources: ["https://partner.test"]}]`) + fmt.Sprintf(", tracing: {endpoint: %q}", collector.URL)
 	s := startGatewayNode(t, w, lines, func(o *node.Options) {
 		o.Config.PlanSource, o.Test.Notices = "api", notify.Timing{Startup: time.Millisecond, Batch: time.Millisecond}
 	})
@@ -285,7 +285,8 @@ func TestSecretsAreNeverShown(t *testing.T) {
 	}
 	wait(t, "a notification", func() bool { return strings.Contains(pager.received.String(), "jwt_keys_unavailable") })
 	o.readAPI("web", "proxied", "westus2", "shop", "a.gtm.test", "chat")
-	o.seen["notifications"] = pager.received.String()
+	wait(t, "the spans", func() bool { return strings.Count(collector.received.String(), "meridian.request_id") >= len(policies) })
+	o.seen["notifications"], o.seen["spans"] = pager.received.String(), collector.received.String()
 	o.check()
 	if !strings.Contains(echo.received.String(), marker) || !strings.Contains(o.seen["GET /v1/status"], "/***/keys") {
 		t.Errorf("the secrets were not used, or their errors are missing from the status:\n%s", o.seen["GET /v1/status"])
