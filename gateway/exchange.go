@@ -1,7 +1,6 @@
 package gateway
 
 import (
-	"log/slog"
 	"net/http"
 	"net/http/httptrace"
 	"time"
@@ -48,10 +47,10 @@ type exchange struct {
 	relayedConn relayedConn         // the client connection of a relayed request
 	proxies     *headers.ProxyChain // original request as reported by a trusted proxy; nil for other peers
 	traceID     string
-	recordSpan  func(name string, failed bool, attrs []slog.Attr) // nil unless the request has a sampled span
-	foreignID   string                                            // the X-Request-Id of the client, if it is not safe enough for Arrival.ID
-	certError   error                                             // why the client's certificate was refused
-	vouched     []string                                          // the headers that a trusted proxy has set
+	recordSpan  func(name string, failed bool, attrs map[string]any) // nil unless the request has a sampled span
+	foreignID   string                                               // the X-Request-Id of the client, if it is not safe enough for Arrival.ID
+	certError   error                                                // why the client's certificate was refused
+	vouched     []string                                             // the headers that a trusted proxy has set
 	route       Route
 	rules       *clientrules.Rules // nil for a relayed request
 	unlocated   bool               // residency ignores the client's address

@@ -2,7 +2,6 @@ package gateway
 
 import (
 	"cmp"
-	"log/slog"
 	"net"
 	"net/http"
 	"strconv"
@@ -17,8 +16,8 @@ import (
 type Tracer interface {
 	// Start begins a span in the trace that the headers of a request name, or in a new one. It returns the
 	// traceparent for the next hop, and a function that ends the span, which is nil if the span is not sampled.
-	// That function omits attributes whose value is empty or zero.
-	Start(h http.Header, at time.Time) (traceParent string, end func(name string, failed bool, attrs []slog.Attr))
+	// Attributes are of type string or int, and are omitted if they are empty or zero.
+	Start(h http.Header, at time.Time) (traceParent string, end func(name string, failed bool, attrs map[string]any))
 }
 
 // startSpan makes the request's span the parent of all that is sent for the request.
@@ -52,36 +51,34 @@ func (x *exchange) endSpan() {
 	}
 	_, port, _ := net.SplitHostPort(x.in.Host)
 	portNumber, _ := strconv.Atoi(port)
-	attrs := []slog.Attr{
-		slog.String("http.request.method", method),
-		slog.Int("http.response.status_code", x.w.status),
-		slog.String("url.scheme", x.arrival.Scheme),
-		slog.String("url.path", x.path()),
-		slog.String("server.address", x.arrival.Host),
-		slog.Int("server.port", portNumber),
-		slog.String("client.address", x.arrival.Client.Addr().String()),
-		slog.String("network.protocol.version", strings.Replace(strings.TrimPrefix(x.in.Proto, "HTTP/"), "2.0", "2", 1)),
-		slog.String("meridian.request_id", x.requestID()),
-		slog.String("meridian.location", x.g.opts.Location),
-		slog.String("meridian.outcome", string(x.outcome)),
-		slog.String("meridian.api", rec.API),
-		slog.String("meridian.operation", rec.Operation),
-		slog.String("meridian.backend", rec.Backend),
-		slog.Int("meridian.attempts", rec.Attempts),
-		slog.String("meridian.cache", rec.Cache),
-		slog.String("meridian.reason", reason),
+	attrs := map[string]any{
+		"http.request.method":       method,
+		"http.response.status_code": x.w.status,
+		"url.scheme":                x.arrival.Scheme,
+		"url.path":                  x.path(),
+		"server.address":            x.arrival.Host,
+		"server.port":               portNumber,
+		"client.address":            x.arrival.Client.Addr().String(),
+		"network.protocol.version":  strings.Replace(strings.TrimPrefix(x.in.Proto, "HTTP/"), "2.0", "2", 1),
+		"meridian.request_id":       x.requestID(),
+		"meridian.location":         x.g.opts.Location,
+		"meridian.outcome":          string(x.outcome),
+		"meridian.api":              rec.API,
+		"meridian.operation":        rec.Operation,
+		"meridian.backend":          rec.Backend,
+		"meridian.attempts":         rec.Attempts,
+		"meridian.cache":            rec.Cache,
+		"meridian.reason":           reason,
 	}
 	if x.grpc != nil {
-		attrs = append(attrs, slog.String("meridian.grpc_status", strconv.Itoa(int(x.grpc.code))))
+		attrs["meridian.grpc_status"] = strconv.Itoa(int(x.grpc.code))
 	}
 	if x.outcome == stats.OutcomeRelayed {
-		attrs = append(attrs,
-			slog.String("meridian.relayed_to", string(x.route.Location)),
-			slog.String("meridian.relay_reason", x.route.Reason.Code()))
+		attrs["meridian.relayed_to"], attrs["meridian.relay_reason"] = string(x.route.Location), x.route.Reason.Code()
 	}
 	failed := status >= http.StatusInternalServerError || x.interrupted && !x.clientGone()
 	if failed {
-		attrs = append(attrs, slog.String("error.type", cmp.Or(reason, strconv.Itoa(status))))
+		attrs["error.type"] = cmp.Or(reason, strconv.Itoa(status))
 	}
 	x.recordSpan(strings.TrimSpace(name+" "+rec.API), failed, attrs)
 }

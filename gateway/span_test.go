@@ -2,7 +2,6 @@ package gateway
 
 import (
 	"fmt"
-	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -23,9 +22,9 @@ const (
 // countingTracer gives every span the context gatewayParent.
 type countingTracer struct{ started, ended atomic.Int32 }
 
-func (c *countingTracer) Start(http.Header, time.Time) (string, func(string, bool, []slog.Attr)) {
+func (c *countingTracer) Start(http.Header, time.Time) (string, func(string, bool, map[string]any)) {
 	c.started.Add(1)
-	return gatewayParent, func(string, bool, []slog.Attr) { c.ended.Add(1) }
+	return gatewayParent, func(string, bool, map[string]any) { c.ended.Add(1) }
 }
 
 func requestWith(t *testing.T, target string, header ...string) *http.Request {

@@ -111,7 +111,7 @@ func newExporter(ctx context.Context, endpoint *url.URL) (sdktrace.SpanExporter,
 }
 
 // Start implements gateway.Tracer.
-func (t *Tracer) Start(h http.Header, at time.Time) (traceParent string, end func(string, bool, []slog.Attr)) {
+func (t *Tracer) Start(h http.Header, at time.Time) (traceParent string, end func(string, bool, map[string]any)) {
 	carrier := propagation.MapCarrier{"traceparent": h.Get("Traceparent")}
 	if state := strings.Join(h["Tracestate"], ","); len(state) <= maxText {
 		carrier["tracestate"] = strings.Clone(state)
@@ -122,10 +122,11 @@ func (t *Tracer) Start(h http.Header, at time.Time) (traceParent string, end fun
 	if !span.IsRecording() {
 		return carrier["traceparent"], nil
 	}
-	agent := slog.String("user_agent.original", h.Get("User-Agent")) // the gateway may change h later
-	return carrier["traceparent"], func(name string, failed bool, attrs []slog.Attr) {
+	agent := h.Get("User-Agent") // the gateway may change h later
+	return carrier["traceparent"], func(name string, failed bool, attrs map[string]any) {
+		attrs["user_agent.original"] = agent
 		span.SetName(name)
-		span.SetAttributes(convert(append(attrs, agent))...)
+		span.SetAttributes(convert(attrs)...)
 		if failed {
 			span.SetStatus(codes.Error, "")
 		}
@@ -134,14 +135,13 @@ func (t *Tracer) Start(h http.Header, at time.Time) (traceParent string, end fun
 }
 
 // convert copies strings, because a substring would keep all the headers of its request in memory.
-func convert(attrs []slog.Attr) []attribute.KeyValue {
+func convert(attrs map[string]any) []attribute.KeyValue {
 	out := make([]attribute.KeyValue, 0, len(attrs))
-	for _, a := range attrs {
-		switch v := a.Value; {
-		case v.Kind() == slog.KindInt64 && v.Int64() != 0:
-			out = append(out, attribute.Int64(a.Key, v.Int64()))
-		case v.Kind() == slog.KindString && v.String() != "":
-			out = append(out, attribute.String(a.Key, strings.Clone(shorten.To(v.String(), maxText))))
+	for key, value := range attrs {
+		if n, _ := value.(int); n != 0 {
+			out = append(out, attribute.Int(key, n))
+		} else if text, _ := value.(string); text != "" {
+			out = append(out, attribute.String(key, strings.Clone(shorten.To(text, maxText))))
 		}
 	}
 	return out

@@ -48,7 +48,7 @@ func newTracer(t *testing.T, o Options) *Tracer {
 	return tracer
 }
 
-func record(tracer *Tracer, attrs ...slog.Attr) {
+func record(tracer *Tracer, attrs map[string]any) {
 	_, end := tracer.Start(http.Header{}, time.Now())
 	end("GET", false, attrs)
 }
@@ -119,7 +119,7 @@ func TestExport(t *testing.T) {
 		body, _ := io.ReadAll(r.Body)
 		received <- r.URL.Path + " " + r.Header.Get("X-Key") + " " + string(body)
 	}))
-	record(tracer, slog.String("invalid", "\xff"), slog.String("long", strings.Repeat("x", 1<<16)), slog.String("empty", ""))
+	record(tracer, map[string]any{"invalid": "\xff", "long": strings.Repeat("x", 1<<16), "empty": ""})
 	if err := tracer.provider.ForceFlush(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -145,7 +145,7 @@ func TestSilentCollector(t *testing.T) {
 			})
 			begin := time.Now()
 			for range 5000 {
-				record(tracer)
+				record(tracer, map[string]any{})
 			}
 			if err := tracer.Shutdown(context.Background()); err != nil || time.Since(begin) > 15*time.Second {
 				t.Errorf("got %v after %v, want no error after about %v", err, time.Since(begin), flushTimeout)
@@ -172,7 +172,7 @@ func TestFailuresAreLoggedOnce(t *testing.T) {
 	o.Logger = slog.New(slog.NewTextHandler(&log, nil))
 	tracer := newTracer(t, o)
 	for range 20 {
-		record(tracer)
+		record(tracer, map[string]any{})
 	}
 	_ = tracer.provider.ForceFlush(t.Context())
 	log.Lock()
