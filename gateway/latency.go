@@ -94,7 +94,7 @@ func (x *exchange) serveBeacon() bool {
 	h.Set("Access-Control-Allow-Origin", "*")
 	h.Set("Cross-Origin-Resource-Policy", "cross-origin")
 	switch {
-	case !x.requireGet():
+	case !x.requireMethod(http.MethodGet, http.MethodHead):
 	case x.r.URL.Path == BeaconPingPath:
 		x.closeConn = true // a new sample requires the next ping to use a new connection
 		x.w.WriteHeader(http.StatusNoContent)

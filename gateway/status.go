@@ -2,6 +2,8 @@ package gateway
 
 import (
 	"net/http"
+	"slices"
+	"strings"
 
 	"meridian/gateway/gatewayconfig"
 	"meridian/gateway/stats"
@@ -44,7 +46,7 @@ func (x *exchange) serveStatus() bool {
 	x.outcome = stats.OutcomeStatus
 	h := x.w.Header()
 	h.Set("Cache-Control", "no-store")
-	if !x.requireGet() {
+	if !x.requireMethod(http.MethodGet, http.MethodHead, http.MethodOptions) { // HAProxy checks with OPTIONS by default
 		return true
 	}
 	aside, _ := x.g.notReady()
@@ -132,12 +134,13 @@ func (x *exchange) sendOutOfService(state string) {
 	x.w.sendText(status, state+"\n")
 }
 
-// requireGet reports whether the method is GET or HEAD, and responds with 405 if not.
-func (x *exchange) requireGet() bool {
-	if x.r.Method == http.MethodGet || x.r.Method == http.MethodHead {
+// requireMethod reports whether the request has one of the methods, and responds with 405 if not.
+func (x *exchange) requireMethod(methods ...string) bool {
+	if slices.Contains(methods, x.r.Method) {
 		return true
 	}
-	x.w.Header().Set("Allow", "GET, HEAD")
-	x.w.sendText(http.StatusMethodNotAllowed, "only GET and HEAD are allowed\n")
+	allowed := strings.Join(methods, ", ")
+	x.w.Header().Set("Allow", allowed)
+	x.w.sendText(http.StatusMethodNotAllowed, "the method must be one of "+allowed+"\n")
 	return false
 }

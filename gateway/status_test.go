@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"bufio"
 	"context"
 	"io"
 	"net"
@@ -16,6 +17,23 @@ import (
 
 // TestStatusPaths checks that the status paths describe this gateway, are never
 // relayed and need no credentials, also on the relay listener.
+// HAProxy's "option httpchk PATH" sends OPTIONS over HTTP/1.0, without a Host header.
+func TestStatusPathAcceptsOptions(t *testing.T) {
+	t.Parallel()
+	g := start(t, Options{Router: routeFunc(here), Local: backend(t, says("app"))})
+	for _, want := range []int{http.StatusOK, http.StatusServiceUnavailable} {
+		c := sendPrefix(t, g.Addrs()[0], "OPTIONS "+StatusPath+" HTTP/1.0\r\n\r\n")
+		res, err := http.ReadResponse(bufio.NewReader(c), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if res.Body.Close(); res.StatusCode != want {
+			t.Errorf("got %d, want %d", res.StatusCode, want)
+		}
+		g.Apply(State{Off: true, Since: time.Now()})
+	}
+}
+
 func TestStatusPaths(t *testing.T) {
 	p := newRelayPair(t, mirror{}, mirror{}, nil)
 	check := func(g *Gateway, status int, word string) {

@@ -196,7 +196,7 @@ func (p *Pipeline) Claims(r *http.Request) bool {
 		return false
 	}
 	var m match
-	return g.find(&m, r)
+	return g.find(&m, r) || m.api != nil && policy.Asked(r) != "" // a preflight is about another method
 }
 
 // Options is what a Pipeline needs.
