@@ -101,8 +101,10 @@ func (x *exchange) respond(res *http.Response) {
 	}
 	if err := x.send(res); err != nil {
 		x.reason = x.interruptReason(err)
-		if x.arrival.Relayed {
-			_ = x.w.FlushError() // if the peer received nothing, it would send the request again
+		// A client or a peer that received nothing would take the connection for stale, and send the request again.
+		// A body that was too long is held back from a client, because it would look complete.
+		if x.arrival.Relayed || x.w.sent != res.ContentLength {
+			_ = x.w.FlushError()
 		}
 		panic(http.ErrAbortHandler)
 	}
