@@ -21,6 +21,7 @@ import (
 	"meridian/gateway/stats"
 	"meridian/gateway/tunnel"
 	"meridian/gateway/wire/front"
+	"meridian/gateway/wire/proxyheader"
 	"meridian/internal/bufpool"
 	"meridian/internal/network/arrivals"
 	"meridian/internal/panics"
@@ -151,6 +152,9 @@ func (g *Gateway) PeerLinks() *peerlink.Table { return g.peers }
 
 // Arrivals returns the record of when connections last arrived.
 func (g *Gateway) Arrivals() *arrivals.Log { return &g.conns.Arrivals }
+
+// ProxySenders returns the record of recent PROXY protocol headers.
+func (g *Gateway) ProxySenders() *proxyheader.Senders { return &g.conns.ProxySenders }
 
 // background runs f in a goroutine that Shutdown waits for.
 func (g *Gateway) background(f func()) {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"meridian/gateway/sampling"
+	"meridian/gateway/wire/proxyheader"
 	"meridian/internal/backoff"
 	"meridian/internal/network/arrivals"
 	"meridian/internal/random"
@@ -40,6 +41,7 @@ type Group struct {
 	FloodCloses       atomic.Uint64 // connections closed for sending too many control frames
 	ResetCloses       atomic.Uint64 // connections closed for resetting most of their requests
 	ProxyHeaderErrors atomic.Uint64 // connections closed for an invalid, late or untrusted PROXY protocol header
+	ProxySenders      proxyheader.Senders
 	Arrivals          arrivals.Log
 
 	opts        Options

@@ -106,6 +106,9 @@ func (c *Conn) readProxyHeader() error {
 		return err
 	}
 	h, err := proxyheader.Read(c.Conn)
+	if err == nil {
+		c.listener.group.ProxySenders.Note(c.Conn.LocalAddr(), h, c.Client.Addr(), c.Trusted)
+	}
 	switch {
 	case errors.Is(err, proxyheader.ErrMissing):
 		c.StatusOnly = true

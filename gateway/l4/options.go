@@ -16,6 +16,7 @@ import (
 	"meridian/gateway/disposition"
 	"meridian/gateway/fairshare"
 	"meridian/gateway/sampling"
+	"meridian/gateway/wire/proxyheader"
 )
 
 // Options configures a Proxy. Its functions are called concurrently.
@@ -45,6 +46,7 @@ type Options struct {
 
 	Certificates func(*tls.ClientHelloInfo) (*tls.Certificate, error) // for listeners with TLSTerminate; if nil, their handshakes fail
 	Trusted      []netip.Prefix                                       // proxies whose PROXY protocol header is accepted
+	Senders      *proxyheader.Senders                                 // may be nil
 	Done         func(Connection)                                     // optional; called when a connection or session has ended, and must not block
 	Samples      sampling.Sink                                        // receives the round-trip times of TCP clients; if nil, nothing is measured
 

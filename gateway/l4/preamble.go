@@ -26,6 +26,10 @@ var errPortCheck = errors.New("the client closed the connection without sending 
 // maxHello is the maximum number of bytes that are read before a connection is routed.
 const maxHello = 16 << 10
 
+// untrustedHeaderTimeout is how long a listener waits for the PROXY protocol header of an untrusted
+// address. The header tells a misconfigured load balancer from a probe or a port scan.
+const untrustedHeaderTimeout = 100 * time.Millisecond
+
 // readerPool holds the buffered readers for preambles.
 type readerPool struct{ pool bufpool.Pool[bufio.Reader] }
 
@@ -86,11 +90,18 @@ func (c *connection) peekByte() (byte, error) {
 
 // readProxyHeader takes the client's address from the PROXY protocol header.
 func (c *connection) readProxyHeader() error {
-	if !containsAddr(c.proxy.opts.Trusted, c.clientInfo.Addr.Addr()) {
-		return &refusal{ReasonProxyHeader, fmt.Errorf("%s is not a trusted proxy", c.clientInfo.Addr.Addr())}
+	from := c.clientInfo.Addr.Addr()
+	trusted := containsAddr(c.proxy.opts.Trusted, from)
+	if !trusted {
+		_ = c.client.SetReadDeadline(c.opened.Add(untrustedHeaderTimeout)) // the connection is refused in any case
 	}
 	h, err := proxyheader.Read(c.client)
+	if err == nil {
+		c.proxy.opts.Senders.Note(c.client.LocalAddr(), h, from, trusted)
+	}
 	switch {
+	case !trusted:
+		return &refusal{ReasonProxyHeader, fmt.Errorf("%s is not a trusted proxy", from)}
 	case errors.Is(err, proxyheader.ErrNoData):
 		return errPortCheck
 	case err != nil:

@@ -7,10 +7,12 @@ import (
 	"net/netip"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/pires/go-proxyproto"
 
 	"meridian/gateway/l4"
+	"meridian/gateway/wire/proxyheader"
 )
 
 // TestProxyHeader checks that the client's address is accepted only from trusted
@@ -25,8 +27,11 @@ func TestProxyHeader(t *testing.T) {
 		}
 		return string(b)
 	}
+	var senders proxyheader.Senders
 	w := start(t, map[string]string{"echo": echo(t)},
-		func(o *l4.Options) { o.Trusted = []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")} },
+		func(o *l4.Options) {
+			o.Trusted, o.Senders = []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}, &senders
+		},
 		l4.Listener{Name: "l", Target: "echo", AcceptProxy: true})
 	for name, header := range map[string]string{
 		"v1": format(proxyproto.HeaderProxyFromAddrs(1, source, there)),
@@ -74,5 +79,15 @@ func TestProxyHeader(t *testing.T) {
 	}
 	if got := w.last(); got.Reason != l4.ReasonProxyHeader || got.Client.Addr().String() != "127.0.0.9" {
 		t.Errorf("not trusted: got %+v", got)
+	}
+	for try := 0; try < 20 && senders.Refusals(time.Time{}) == nil; try++ { // a busy machine may send the header too late
+		if other, err := from.DialContext(t.Context(), "tcp", w.address("l")); err == nil {
+			_, _ = io.WriteString(other, format(proxyproto.HeaderProxyFromAddrs(1, source, there)))
+			_, _ = io.ReadAll(other)
+			other.Close()
+		}
+	}
+	if got := senders.Refusals(time.Time{}); len(got) != 1 || got[0].From.String() != "127.0.0.9" || got[0].AllClients {
+		t.Errorf("got the refusals %+v, want one of 127.0.0.9 beside accepted clients", got)
 	}
 }

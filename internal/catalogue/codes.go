@@ -93,6 +93,7 @@ const (
 	CachePurgeDeferred     = "cache_purge_deferred"
 	CacheUnavailable       = "cache_unavailable"
 	ListenerNotBound       = "listener_not_bound"
+	ProxyHeaderUntrusted   = "proxy_header_untrusted"
 
 	PlanRejected      = "plan_rejected"
 	PlanOutdated      = "plan_outdated"

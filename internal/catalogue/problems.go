@@ -447,6 +447,11 @@ func problems() [problemCount]Problem {
 			Advice: "This node cannot bind the port of a [listener](../gateway/listeners.md), and retries every 3 " +
 				"s. Stop the program that uses the port (`ss -lntup`), or choose another port.",
 		},
+		{
+			Code: ProxyHeaderUntrusted, Severity: Warning, Kind: Gateways, Scope: OwnNode,
+			Advice: "An untrusted address sent a PROXY header. Check the [load balancer's " +
+				"settings](../gateway/gateway.md#behind-a-proxy-or-load-balancer).",
+		},
 
 		{
 			Code: PlanRejected, Severity: Warning, Kind: Plans,

@@ -85,5 +85,5 @@ func (ed *Edge) Problems() []api.Problem {
 		return nil
 	}
 	return slices.Concat(ed.opts.Address.Problems(), ed.unboundListeners(), ed.beaconProblems(), ed.nameProblems(),
-		ed.overloadProblems())
+		ed.overloadProblems(), ed.proxyHeaderProblems())
 }

@@ -33,12 +33,17 @@ locations:
 `
 
 // serve starts a gateway that may connect to the allowed networks.
-func serve(t *testing.T, document string, allow []netip.Prefix) (*Edge, *apiproxy.Server, *inspection.Inspector) {
+func serve(
+	t *testing.T, document string, allow []netip.Prefix, changes ...func(*nodefile.Gateway),
+) (*Edge, *apiproxy.Server, *inspection.Inspector) {
 	t.Helper()
 	f := nodetest.New(t)
 	p := f.Publisher(t, document, publisher.Hooks{})
 	c := &nodefile.Gateway{
 		Listen: []nodefile.GatewayListener{{Address: "127.0.0.1:0"}}, Advertise: []netip.Addr{netip.MustParseAddr("192.0.2.10")}, AllowedBackends: allow,
+	}
+	for _, change := range changes {
+		change(c)
 	}
 	counts := counters.New(counters.Options{Live: p.Load, Peers: f.Members, Group: f.Group, State: f.State, Logger: f.Logger, Registerer: f.Registry})
 	apis := apiproxy.New(apiproxy.Options{
@@ -67,6 +72,7 @@ func serve(t *testing.T, document string, allow []netip.Prefix) (*Edge, *apiprox
 	apis.Start(func() {})
 	return ed, apis, inspection.New(inspection.Options{
 		Node: nodetest.Name, Edge: ed, APIs: apis, Peers: f.Members, RPC: rpc.Mux{}, Serving: p.Serving,
+		Location: nodetest.Location, Config: c, Router: ed.opts.Router,
 		Settings: func(*snapshot.Live, intent.Object, ...intent.Property) []api.Setting { return nil },
 	})
 }

@@ -33,7 +33,8 @@ func (ed *Edge) openListeners(samples sampling.Sink) (err error) {
 		Dial: ed.dialBackend, Route: ed.arriveStream, RouteRelayed: ed.arriveRelayedStream,
 		Alternatives: ed.streamAlternatives, Usable: ed.streamUsable,
 		Relay: ed.relayStream, Certificates: ed.gateway.Certificates().Get, Shares: ed.gateway.Shares(),
-		Trusted: c.TrustedProxies, Done: ed.logStream, Samples: samples, Limits: l4.Limits{Connections: ed.limits().Connections},
+		Trusted: c.TrustedProxies, Senders: ed.gateway.ProxySenders(),
+		Done: ed.logStream, Samples: samples, Limits: l4.Limits{Connections: ed.limits().Connections},
 		Logger: ed.opts.Logger.With("component", "listeners"), Registerer: ed.opts.Registerer,
 	})
 	if err != nil {
