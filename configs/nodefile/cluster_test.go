@@ -94,6 +94,16 @@ gateway:
 	}
 }
 
+// Google's Application Load Balancer reuses a connection that has been idle for up to 10 minutes.
+func TestIdleTimeoutBehindAProxy(t *testing.T) {
+	const file = "service: s.yaml\ngateway: {listen: [{address: '127.0.1.1:8080'}], trustedProxies: [35.191.0.0/16]"
+	for keys, want := range map[string]time.Duration{"": 11 * time.Minute, ", limits: {idleTimeout: 1m}": time.Minute} {
+		if got := parsedNode(t, file+keys+"}").Gateway.Limits.Idle; got != want {
+			t.Errorf("%q: got %v, want %v", keys, got, want)
+		}
+	}
+}
+
 func TestDefaultsOfAGateway(t *testing.T) {
 	g := parsedNode(t, `
 service: s.yaml

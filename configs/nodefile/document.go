@@ -337,7 +337,8 @@ type GatewayLimitsSection struct {
 	MaxHeaderBytes int `json:"maxHeaderBytes,omitempty" rule:"min=4096,max=1048576"`
 	// Timeout for receiving a request's headers, between 1s and 5m. Default: 10s.
 	HeaderTimeout yamldoc.Duration `json:"headerTimeout,omitempty"`
-	// How long an idle keep-alive connection stays open, between 1s and 1h. Default: 2m.
+	// How long an idle keep-alive connection stays open, between 1s and 1h. It must be longer than the idle timeout
+	// of a proxy in front of the gateway. Default: 11m with trustedProxies, otherwise 2m.
 	IdleTimeout yamldoc.Duration `json:"idleTimeout,omitempty"`
 	// How long a request or response may make no progress before it is aborted, between 1s
 	// and 10m. Default: 1m.

@@ -165,11 +165,17 @@ func (c *compiler) keyPair(d *ListenerSection, p *yamldoc.Path) *KeyPair {
 }
 
 func (c *compiler) gatewayLimits(d *GatewayLimitsSection, p *yamldoc.Path) gatewayconfig.Limits {
+	idle := 2 * time.Minute
+	if len(c.doc.Gateway.TrustedProxies) > 0 {
+		// A proxy must be the one to close an idle connection, or it may send a request just as the gateway
+		// closes it. Google's load balancers keep theirs for 10 minutes, which cannot be changed.
+		idle = 11 * time.Minute
+	}
 	return gatewayconfig.Limits{
 		Connections: d.MaxConnections, // 0 selects a default that depends on the machine
 		HeaderBytes: cmp.Or(d.MaxHeaderBytes, 64<<10),
 		Header:      c.timeout(d.HeaderTimeout, 10*time.Second, 5*time.Minute, p.Key("headerTimeout")),
-		Idle:        c.timeout(d.IdleTimeout, 2*time.Minute, time.Hour, p.Key("idleTimeout")),
+		Idle:        c.timeout(d.IdleTimeout, idle, time.Hour, p.Key("idleTimeout")),
 		Stall:       c.timeout(d.StallTimeout, time.Minute, 10*time.Minute, p.Key("stallTimeout")),
 		Relays:      cmp.Or(d.MaxRelays, 4096),
 	}
