@@ -3,10 +3,13 @@ package configs
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"net/mail"
 	"net/url"
 	"slices"
 	"strings"
+
+	"golang.org/x/net/publicsuffix"
 
 	"meridian/configs/netparse"
 	"meridian/configs/yamldoc"
@@ -18,6 +21,9 @@ const DefaultDirectory = "https://acme-v02.api.letsencrypt.org/directory"
 
 // maxCertificates is the maximum number of certificates of a service.
 const maxCertificates = 1000
+
+// weeklyCertificates is how many new certificates Let's Encrypt issues in a week for one registered domain.
+const weeklyCertificates = 50
 
 // maxSiblings is how many optional hosts below one name get their own certificates. More share a
 // wildcard, because CAs limit the new certificates for each domain.
@@ -69,7 +75,27 @@ func (c *hostCompiler) certificates() {
 		c.r.Fail(p, "%d host names need a certificate, but the limit is %d; use a wildcard such as *.example.com to cover several", len(out.Hosts), maxCertificates)
 	}
 	out.addOptional(c.optionalHosts(out, d.Roots == ""))
+	if out.Directory == DefaultDirectory {
+		c.warnOfWeeklyLimit(out.Hosts, p)
+	}
 	c.out.Certificates = out
+}
+
+// warnOfWeeklyLimit reports the registered domains for which Let's Encrypt cannot issue all certificates in one
+// week. A wildcard is not substituted, because its challenge needs a DNS record that the owner has to create.
+func (c *hostCompiler) warnOfWeeklyLimit(hosts []string, p *yamldoc.Path) {
+	counts := map[string]int{}
+	for _, host := range hosts {
+		if domain, err := publicsuffix.EffectiveTLDPlusOne(strings.TrimPrefix(host, "*.")); err == nil {
+			counts[domain]++
+		}
+	}
+	for _, domain := range slices.Sorted(maps.Keys(counts)) {
+		if counts[domain] > weeklyCertificates {
+			c.r.Warn(p, "%d names in %s each need a certificate, but Let's Encrypt has a limit of %d new certificates a week for a "+
+				"domain; cover them with a wildcard in certificates.hosts, such as *.%[2]s", counts[domain], domain, weeklyCertificates)
+		}
+	}
 }
 
 // optionalHosts returns the names that lead to the gateways and have no certificate yet.
