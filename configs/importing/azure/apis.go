@@ -264,7 +264,7 @@ func (im *importer) path(root, at node, path string, e *element, inTemplate bool
 		im.refuse(at, "%s; the operations of this path are not imported", why)
 		return
 	}
-	im.notePathServers(item)
+	im.notePathServers(root, item)
 	for _, key := range item.keys() {
 		operation := item.get(key)
 		if !slices.Contains([]string{"get", "put", "post", "delete", "options", "head", "patch", "trace"}, strings.ToLower(key)) {
@@ -273,7 +273,7 @@ func (im *importer) path(root, at node, path string, e *element, inTemplate bool
 			}
 			continue
 		}
-		im.notePathServers(operation)
+		im.notePathServers(root, operation)
 		template := path
 		if inTemplate {
 			template += im.requiredQuery(root, path, item.get("parameters"), operation.get("parameters"))
@@ -283,9 +283,18 @@ func (im *importer) path(root, at node, path string, e *element, inTemplate bool
 }
 
 // notePathServers adds a note if a path or an operation has its own servers, which
-// Azure ignores too.
-func (im *importer) notePathServers(n node) {
-	if servers := n.get("servers"); len(servers.items()) > 0 {
+// Azure ignores too, unless they include the one that the whole API uses.
+func (im *importer) notePathServers(root, n node) {
+	servers := n.get("servers")
+	if len(servers.items()) == 0 {
+		return
+	}
+	shared := serversOf(root)
+	preferred := max(0, slices.IndexFunc(shared, func(s node) bool { return strings.HasPrefix(s.text(), "https://") }))
+	isPreferred := func(s node) bool {
+		return strings.TrimRight(s.text(), "/") == strings.TrimRight(shared[preferred].text(), "/")
+	}
+	if len(shared) == 0 || !slices.ContainsFunc(serversOf(n), isPreferred) {
 		im.ignore(servers, "servers of a single path or operation are not used%s; use a set-backend-service policy instead", im.forAzure(", as in Azure"))
 	}
 }

@@ -44,7 +44,7 @@ func (im *importer) object(n node) {
 		im.document(n.get("value"))
 	case n.get("error").isObject():
 		im.refuse(n.get("error"), "the file contains an error response from Azure: %.200s", n.get("error").get("message").text())
-	case n.get("properties").isObject():
+	case n.get("properties").isObject(), im.isIgnoredFile(n.file):
 		im.bare(n)
 	case n.get("openapi").text()+n.get("swagger").text() != "":
 		im.refuse(n, "this API definition does not belong to any API; save it as specification.yaml or specification.json next to the API's apiInformation.json, or set it as the value of the API resource")

@@ -42,11 +42,22 @@ func kindOfFile(file string) string {
 		"api": "apis", "backend": "backends", "namedvalue": "namedValues", "policyfragment": "policyFragments", "product": "products",
 		"versionset": "apiVersionSets", "logger": "loggers", "tag": "tags", "gateway": "gateways", "diagnostic": "diagnostics",
 		"group": "groups", "subscription": "subscriptions",
+
+		// These do not affect requests.
+		"productgroup": "products/groups", "producttag": "products/tags", "apitag": "apis/tags", "apirelease": "apis/releases",
+		"apidiagnostic": "apis/diagnostics", "tagapi": "tags/apiLinks", "tagproduct": "tags/productLinks", "gatewayapi": "gateways/apis",
 	}
 	if !found || types[last] == "" {
 		return ""
 	}
 	return "Microsoft.ApiManagement/service/" + types[last]
+}
+
+// isIgnoredFile reports whether a file of an extractor describes an object that is not imported. Its
+// content does not matter, and is often just {}.
+func (im *importer) isIgnoredFile(file string) bool {
+	kind := strings.ToLower(kindOfFile(file))
+	return kind != "" && im.reader(kind) == nil
 }
 
 // companionLinks reads products/NAME/apis.json, which lists the APIs of a product, and
