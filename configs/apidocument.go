@@ -82,6 +82,9 @@ type APIDocument struct {
 	RateLimit *APIRateLimitDocument `json:"rateLimit,omitempty"`
 	// Allows web pages from other origins to call the API (CORS).
 	CORS *CORSDocument `json:"cors,omitempty"`
+	// Whether to forward the CORS preflight requests for the listed operations to a backend that handles CORS itself.
+	// They must pass the same checks as the operation, which must not use a policy file. Default: false.
+	ForwardPreflights bool `json:"forwardPreflights,omitempty"`
 	// Caches responses according to their headers. Default: no caching.
 	Cache *APICacheDocument `json:"cache,omitempty"`
 	// Redirects all requests instead of forwarding them. Cannot be combined with backend or serviceUrl.

@@ -17,6 +17,7 @@ import (
 	"meridian/gateway/clientrules"
 	"meridian/gateway/pipeline"
 	"meridian/gateway/policy"
+	"meridian/routing"
 )
 
 const defaultAuthTimeout = 10 * time.Second
@@ -87,7 +88,7 @@ func (c *apiCompiler) addressFilter(networks []string, action string, p *yamldoc
 	e := policy.Literal{Name: "ip-filter", Attributes: map[string]string{"action": action}}
 	for i, text := range networks {
 		if n, err := netparse.Network(text); c.r.Check(p.Item(i), err) {
-			limits := map[string]string{"from": n.Addr().String(), "to": netparse.LastOf(n).String()}
+			limits := map[string]string{"from": n.Addr().String(), "to": routing.LastAddr(n).String()}
 			e.Children = append(e.Children, policy.Literal{Name: "address-range", Attributes: limits})
 		}
 	}
@@ -168,6 +169,7 @@ func (c *apiCompiler) editableHeader(name string, p *yamldoc.Path) string {
 	return name
 }
 
+// redirectSwitch also sets api.Redirect.
 func (c *apiCompiler) redirectSwitch(d *APIDocument, api *pipeline.API, p *yamldoc.Path) policy.Switch {
 	at, status := p.Key("redirect"), cmp.Or(d.Redirect.Status, http.StatusPermanentRedirect)
 	if d.Backend+d.ServiceURL != "" {
@@ -181,10 +183,6 @@ func (c *apiCompiler) redirectSwitch(d *APIDocument, api *pipeline.API, p *yamld
 	if !c.r.Check(at.Key("to"), err) {
 		u = &url.URL{}
 	}
-	isSamePath := strings.EqualFold("/"+strings.Trim(u.Path, "/"), api.Path)
-	servesScheme := len(d.Protocols) == 0 || slices.Contains(d.Protocols, u.Scheme)
-	if slices.Contains(api.Hosts, lower(u.Host)) && isSamePath && servesScheme {
-		c.r.Fail(at.Key("to"), "%s leads to this API again, so clients would be redirected forever", netparse.QuoteURL(d.Redirect.To))
-	}
+	api.Redirect = u
 	return c.placed(policy.NewRedirectSwitch(u.String(), status), at)
 }

@@ -49,6 +49,111 @@ func TestInvalidAPIRules(t *testing.T) {
 	}
 }
 
+func TestRedirectLoops(t *testing.T) {
+	const outside = "profiles: [{name: blog, trafficRoutingMethod: Weighted, endpoints: [{name: e, target: 192.0.2.9}]}]\n"
+	for _, tt := range []struct{ keys, to, otherAPI, want string }{
+		{"hosts: [a.test]", "https://A.test/new", "", "error"},
+		{"hosts: [a.test], path: /old", "https://a.test/OLD/new/", "", "error"},
+		{"hosts: [a.test], path: /old", "https://a.test/older", "", ""},
+		{"hosts: [a.test], path: /old", "https://a.test", "", ""},
+		{"hosts: [a.test]", "https://a.test/new", "hosts: [a.test], path: /new, backend: shop", ""},
+		{"hosts: [a.test]", "https://a.test/new", "path: /new, backend: shop", "error"}, // the host takes precedence
+		{"hosts: ['*.a.test']", "https://www.a.test", "", "error"},
+		{"hosts: ['*.a.test']", "https://a.test", "", ""},
+		{"hosts: ['*.a.test']", "https://www.a.test", "hosts: [www.a.test], backend: shop", ""},
+		{"path: /", "https://www.gtm.example.com", "", "error"},
+		{"path: /", "https://a.test", "hosts: [a.test], path: /api, backend: shop", "error"},
+		{"path: /", "https://elsewhere.test", "", ""},
+		{"path: /", "https://blog.gtm.example.com", "", ""},
+		{"hosts: [a.test]", "https://a.test:443", "", "error"},
+		{"hosts: [a.test]", "http://a.test:80", "", "error"},
+		{"hosts: [a.test]", "https://a.test:8443", "", "warning"},
+		{"hosts: [a.test], protocols: [http]", "https://a.test", "", ""},
+		{"hosts: [a.test]", "https://b.test", "hosts: [b.test], redirect: {to: 'https://a.test'}", "error"},
+		{"hosts: [a.test]", "https://b.test", "hosts: [b.test], redirect: {to: 'https://c.test'}", ""},
+	} {
+		apis := fmt.Sprintf("apis:\n- {name: a, %s, redirect: {to: %q}}\n", tt.keys, tt.to)
+		if tt.otherAPI != "" {
+			apis += "- {name: b, " + tt.otherAPI + "}\n"
+		}
+		s, err := compileRules(outside + apis)
+		got := ""
+		switch {
+		case strings.Contains(fmt.Sprint(err), "redirected forever"):
+			got = "error"
+		case err != nil:
+			t.Fatal(err)
+		case strings.Contains(fmt.Sprint(s.Warnings), "leads to this API again"):
+			got = "warning"
+		}
+		if got != tt.want {
+			t.Errorf("%s: got %q, want %q", apis, got, tt.want)
+		}
+	}
+}
+
+func TestNetworksInAddressFiltersAreCompared(t *testing.T) {
+	compile := func(action, entries string) *Service {
+		text := fmt.Sprintf("<ip-filter action=%q><address>%s</address></ip-filter>", action,
+			strings.ReplaceAll(entries, " ", "</address><address>"))
+		b, err := NewBundle("service.yaml", []byte(rulesHead+"apis: [{name: a, backend: shop, policies: {file: p.xml}}]\n"),
+			func(string) ([]byte, error) {
+				return []byte("<policies><inbound><base/>" + text + "</inbound></policies>"), nil
+			})
+		if err != nil {
+			t.Fatal(err)
+		}
+		s, err := b.Compile(Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return s
+	}
+	for _, tt := range [][2]string{ // the second list is a part of the first
+		{"10.0.0.0/8", "10.255.0.0/16"},
+		{"10.0.0.0/8", "10.255.255.255"},
+		{"10.0.0.0/8 192.0.2.1", "10.0.0.0/8"},
+		{"0.0.0.0/0 2001:db8::/32", "0.0.0.0/0 2001:db8:1::/48"},
+	} {
+		for _, action := range []string{"allow", "forbid"} {
+			open, closed := compile(action, tt[0]), compile(action, tt[1])
+			if action == "forbid" {
+				open, closed = closed, open
+			}
+			if tightened, loosened := open.OpenedBy(closed, false, nil), closed.OpenedBy(open, false, nil); tightened != nil || loosened == nil {
+				t.Errorf("%s %q: got the openings %q and %q, want some only in the second", action, tt, tightened, loosened)
+			}
+		}
+	}
+}
+
+func TestWeeklyCertificateLimit(t *testing.T) {
+	for _, tt := range []struct {
+		names         int
+		pattern, keys string
+		warns         bool
+	}{
+		{51, "s%d.shop.co.uk", "", true},
+		{51, "www.t%d.shop.de", "", true},
+		{50, "s%d.shop.de", "", false},
+		{51, "shop%d.co.uk", "", false},
+		{51, "s%d.shop.de", "hosts: ['*.shop.de']", false},
+		{51, "s%d.shop.de", "directory: 'https://ca.test/acme'", false},
+	} {
+		text := "certificates: {termsAgreed: true, " + tt.keys + "}\nhostnames:\n"
+		for i := range tt.names {
+			text += fmt.Sprintf("- {name: "+tt.pattern+", dns: cname}\n", i)
+		}
+		s, err := compileRules(text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := fmt.Sprint(s.Warnings); strings.Contains(got, "limit of 50 new certificates") != tt.warns {
+			t.Errorf("%+v: got the warnings %s", tt, got)
+		}
+	}
+}
+
 func TestAPIRulesCountAsProtection(t *testing.T) {
 	const (
 		auth     = "forwardAuth: {url: 'http://auth.test/verify', copyHeaders: [X-User]}"

@@ -85,13 +85,13 @@ func (c *apiCompiler) api(d *APIDocument, i int, p *yamldoc.Path) {
 	} else if !out.ForwardsAnyHost {
 		out.Hosts = c.hostPatterns(d.Hosts, p.Key("hosts"))
 	}
-	out.SecondAttempt, out.ResendWrites = yamldoc.Or(d.SecondAttempt, true), d.ResendWrites
+	out.SecondAttempt, out.ResendWrites, out.ForwardsPreflights = yamldoc.Or(d.SecondAttempt, true), d.ResendWrites, d.ForwardPreflights
 	out.Access = c.access(d, p)
 	c.policies.options.Subscriptions = out.ChecksKeys()
 	c.claimRoute(&out, i, p)
 	out.Backend, out.URL = c.destination(d, p)
 	rules := c.rulesOf(d, p)
-	out.ClientRules, out.Timeout, out.Redirects = rules.clientRules(), rules.timeout, d.Redirect != nil
+	out.ClientRules, out.Timeout = rules.clientRules(), rules.timeout
 	tree := c.policies.tree(d.Policies, policy.ScopeAPI).WithSwitches(c.switches(d, &out, &rules, p))
 	out.Program = c.policies.link(c.global, tree, nil)
 	out.Operations = c.operationsOf(d, tree, out.Program, p.Key("operations"))

@@ -115,6 +115,7 @@ func (c *compiler) compileParts() {
 	c.out.ClientNames = hosts.clientNames()
 	hosts.checkTargetLoops()
 	hosts.checkGatewayLoops()
+	hosts.checkRedirectLoops()
 	hosts.findUses()
 	hosts.withholdHTTPSRecords()
 	profiles.suggestSingleActive()

@@ -99,6 +99,16 @@ func (r apiRoutes) longest(host, path string) (int, bool) {
 	}
 }
 
+// find returns the API that a gateway chooses for a host and a path.
+func (r apiRoutes) find(host, path string) (int, bool) {
+	for _, pattern := range append([]string{host}, broaderHosts(host)...) {
+		if i, ok := r.longest(pattern, path); ok {
+			return i, true
+		}
+	}
+	return 0, false
+}
+
 // reachable lists the APIs that serve some path on a host.
 func (r apiRoutes) reachable(host string) (out []int) {
 	hosts := append([]string{host}, broaderHosts(host)...)

@@ -334,7 +334,7 @@ func (c *locationCompiler) region(l *LocationDocument, id routing.LocationName, 
 	case out.Internal:
 		ranges := []routing.AddrRange{}
 		for _, prefix := range out.Networks {
-			ranges = append(ranges, routing.AddrRange{First: prefix.Addr(), Last: netparse.LastOf(prefix)})
+			ranges = append(ranges, routing.AddrRange{First: prefix.Addr(), Last: routing.LastAddr(prefix)})
 		}
 		c.internalRanges[id] = ranges
 	}

@@ -328,7 +328,7 @@ func (c *profileCompiler) subnet(d *SubnetDocument, p *yamldoc.Path) (out routin
 		case prefix != prefix.Masked():
 			c.r.Fail(p.Key("first"), "%s is not the first address of a /%d network; did you mean %s?", first, *d.Scope, prefix.Masked().Addr())
 		default:
-			return routing.AddrRange{First: first, Last: netparse.LastOf(prefix)}, true
+			return routing.AddrRange{First: first, Last: routing.LastAddr(prefix)}, true
 		}
 	default:
 		last, err := netparse.ClientAddr(d.Last)

@@ -52,10 +52,13 @@ func (c *apiCompiler) switches(d *APIDocument, api *pipeline.API, rules *apiRule
 	return out
 }
 
-// placed gives a switch the position of its key.
+// placed gives a switch the name and the position of its key.
 func (c *apiCompiler) placed(s policy.Switch, p *yamldoc.Path) policy.Switch {
-	at := c.r.Place(p)
-	return s.At(filepath.Base(c.r.SourceOf(at).Name), at.Line, at.Column)
+	at, key := c.r.Place(p), p.String()
+	if _, own, ofAPI := strings.Cut(key, "]."); ofAPI {
+		key = own
+	}
+	return s.At(key, filepath.Base(c.r.SourceOf(at).Name), at.Line, at.Column)
 }
 
 // elementSwitch compiles the element that a key stands for.

@@ -173,6 +173,16 @@ const (
 // AddrRange is an inclusive range of addresses of one family.
 type AddrRange struct{ First, Last netip.Addr }
 
+// LastAddr returns the last address of a masked prefix.
+func LastAddr(p netip.Prefix) netip.Addr {
+	raw := p.Addr().AsSlice()
+	for bit := p.Bits(); bit < len(raw)*8; bit++ {
+		raw[bit/8] |= 0x80 >> (bit % 8)
+	}
+	last, _ := netip.AddrFromSlice(raw)
+	return last
+}
+
 // Contains reports whether a lies in r.
 func (r AddrRange) Contains(a netip.Addr) bool {
 	return a.BitLen() == r.First.BitLen() && r.First.Compare(a) <= 0 && a.Compare(r.Last) <= 0

@@ -14,6 +14,7 @@ type API struct {
 	Protocols   List[string]        `json:"protocols" nullable:"false" doc:"Protocols that the API accepts. Empty if it accepts every protocol"`
 	Backend     string              `json:"backend,omitempty" doc:"Backend or pool that receives the requests, unless a policy selects another. If neither backend nor serviceUrl is set, the default is gateway.backend in the node file"`
 	ServiceURL  string              `json:"serviceUrl,omitempty" doc:"URL that receives the requests, if the API has no backend"`
+	RedirectTo  string              `json:"redirectTo,omitempty" doc:"URL that all requests are redirected to, if the API has redirect instead of a backend"`
 	PoolMembers List[string]        `json:"poolMembers" nullable:"false" doc:"Backends in the pool, if backend is a pool"`
 	Policies    List[PolicyElement] `json:"policies" nullable:"false" doc:"Policy elements that apply to the API, including inherited ones, in execution order"`
 	Operations  List[APIOperation]  `json:"operations" nullable:"false" doc:"Routes of the API. Empty if it accepts every method and path"`
@@ -37,6 +38,7 @@ type APIOperation struct {
 type PolicyElement struct {
 	Section string `json:"section" enum:"inbound,backend,outbound,on-error"`
 	Element string `json:"element" example:"set-header"`
+	Key     string `json:"key,omitempty" doc:"Key in the service document that the element stands for, if it is not from a policy file" example:"allow"`
 	Scope   string `json:"scope" enum:"global,api,operation" doc:"Scope of the document that contains or includes the element"`
 	Depth   int    `json:"depth" doc:"Nesting level. A nested element follows its parent, such as choose or retry"`
 	File    string `json:"file" example:"policies/orders.xml"`

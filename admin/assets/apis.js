@@ -26,7 +26,9 @@ function apiSection(api, expanded) {
       api.protocols.length > 0 && definition("Protocols", api.protocols.join(", ")),
       api.subscriptionRequired === true && definition("Subscription key", "required"),
       api.products !== undefined && definition("Products", api.products.join(", ")),
-      definition("Backend", backend(api), selectsBackend(api) && note("A policy can select a different backend."))),
+      api.redirectTo === undefined
+        ? definition("Backend", backend(api), selectsBackend(api) && note("A policy can select a different backend."))
+        : definition("Redirects to", api.redirectTo)),
     expanded ? details : collapsed("Routes and policies", details));
 }
 
@@ -57,10 +59,10 @@ function policyOutline(policies) {
 function elementList(elements) {
   const root = h("ol");
   const lists = [root]; // the list that is open at each depth
-  for (const { element, depth, scope, file, line } of elements) {
+  for (const { element, key, depth, scope, file, line } of elements) {
     lists[depth] ??= lists[depth - 1].lastChild.appendChild(h("ol"));
     lists.length = depth + 1;
-    lists[depth].append(h("li", null, h("code", null, element), " ", h("span", { class: "quiet small" }, `${file}:${line}`, scope === "global" && " (global)")));
+    lists[depth].append(h("li", null, h("code", null, key ?? element), " ", h("span", { class: "quiet small" }, `${file}:${line}`, scope === "global" && " (global)")));
   }
   return root;
 }

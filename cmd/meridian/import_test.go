@@ -174,6 +174,7 @@ paths:
 		want        []string
 	}{
 		{v3, "", exitOK, []string{"2 operations", "name: order-desk", "path: /v1", "serviceUrl: https://orders.example.net/v1"}},
+		{v3, "", exitOK, []string{"forwardPreflights: true"}},
 		{v3 + "security: [{login: [admin]}]", "--path /o", exitIncomplete, []string{`"login" (undefined admin) of write;`, "path: /o"}},
 		{v2, "--backend http://192.0.2.1", exitIncomplete, []string{`"key" (apiKey header X-Key) of all operations`, "serviceUrl: http://192.0.2.1/v2"}},
 		{v3 + "    x-amazon-apigateway-any-method: {}", "", exitIncomplete, []string{"unknown HTTP method"}},

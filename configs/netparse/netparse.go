@@ -74,16 +74,6 @@ func Network(text string) (netip.Prefix, error) {
 	return prefix, nil
 }
 
-// LastOf returns the last address of a masked prefix.
-func LastOf(p netip.Prefix) netip.Addr {
-	raw := p.Addr().AsSlice()
-	for bit := p.Bits(); bit < len(raw)*8; bit++ {
-		raw[bit/8] |= 0x80 >> (bit % 8)
-	}
-	last, _ := netip.AddrFromSlice(raw)
-	return last
-}
-
 // Server parses IP:port. If port is not 0, it is the default port and text may be
 // just an IP address.
 func Server(text string, port uint16) (netip.AddrPort, error) {

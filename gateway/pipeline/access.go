@@ -281,8 +281,11 @@ func (x *exchange) onKeyError(no *refusal) policyFunc {
 
 // corsCandidates returns a copy of x for each set of policies that may respond to a CORS
 // preflight. Browsers send no key header with a preflight, so its product is usually unknown.
-// The API's own policies are then tried first, followed by those of each product.
+// The API's own policies are then tried first, followed by those of each product. x may be nil.
 func (x *exchange) corsCandidates() (out []exchange) {
+	if x == nil {
+		return nil
+	}
 	x.authorize()
 	if x.program().Shares() {
 		out = append(out, *x)

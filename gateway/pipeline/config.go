@@ -82,11 +82,14 @@ type API struct {
 
 	ClientRules *clientrules.Rules // may be nil
 	Timeout     time.Duration      // for the response headers, unless a policy sets one; may be 0
-	Redirects   bool               // it needs no backend
+	Redirect    *url.URL           // if set, Program redirects all requests there, and the API needs no backend
 
 	SecondAttempt bool // a read that fails or stalls may be sent again, where steering may move it
 	ResendWrites  bool // see backend.Call
 	AsWritten     bool // accept a path even if a backend could interpret it as that of another operation
+
+	// ForwardsPreflights handles a CORS preflight like a request for the operation that it announces.
+	ForwardsPreflights bool
 
 	Operations []Operation     // none: every method and path, with Program
 	Program    *policy.Program // if nil, requests are only forwarded; if no operation matches, only on-error runs

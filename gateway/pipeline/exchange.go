@@ -36,11 +36,13 @@ func (x *exchange) serve() (*http.Response, error) {
 	}
 	x.checkHost()
 	if policy.Asked(x.in) != "" {
-		for _, meant := range x.preflight(x.p.o.Arrival(x.in.Context()).Scheme) {
+		announced := x.announced(x.p.o.Arrival(x.in.Context()).Scheme)
+		for _, meant := range announced.corsCandidates() {
 			if resp, handled, err := meant.advise(); handled {
 				return resp, err
 			}
 		}
+		claimed = claimed || x.adopt(announced)
 	}
 	switch {
 	case !claimed && (x.g.unclaimed == nil || x.api != nil):
@@ -212,9 +214,9 @@ func (x *exchange) handle(ctx context.Context, y *policy.Exchange, h policy.Host
 	return x.around().Unmatched(ctx, y, h)
 }
 
-// preflight returns the corsCandidates of the request that a CORS preflight announces. It
-// returns nil if the request is not a preflight, or if an operation handles OPTIONS itself.
-func (x *exchange) preflight(scheme string) []exchange {
+// announced returns a copy of x that is matched to the request that a CORS preflight announces. It returns
+// nil if the request is not a preflight, if nothing matches, or if an operation handles OPTIONS itself.
+func (x *exchange) announced(scheme string) *exchange {
 	method := policy.Asked(x.in)
 	if method == "" || x.api == nil || x.op != nil && x.op.method != anyMethod {
 		return nil
@@ -225,7 +227,24 @@ func (x *exchange) preflight(scheme string) []exchange {
 	if claimed, no := x.g.claim(&y.match, &meant); !claimed || no != nil || !y.answersOver(x.in, scheme) {
 		return nil
 	}
-	return y.corsCandidates()
+	return y
+}
+
+// adopt matches a preflight to the operation that it announces, if the API forwards preflights. The preflight
+// then has to pass that operation's checks. Policy documents rule this out, because they are written for the
+// operation's method, and could skip a check or execute the operation. announced may be nil.
+func (x *exchange) adopt(announced *exchange) bool {
+	if announced == nil || !x.api.config.ForwardsPreflights || x.in.ContentLength != 0 {
+		return false
+	}
+	m := announced.match
+	m.consumer = consumer{}
+	y := exchange{p: x.p, g: x.g, in: x.in, match: m}
+	if y.authorize(); !y.program().OnlyHasSwitches() { // includes the policies of the caller's product
+		return false
+	}
+	x.match = m
+	return true
 }
 
 // advise responds to a CORS preflight, unless it reaches no <cors>.

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
+	"strings"
 	"time"
 
 	"meridian/gateway/backend"
@@ -31,6 +32,10 @@ type Explanation struct {
 	Version   uint64       // of the generation: grows with each Apply
 
 	Subscription, Product string // names; empty if the request has none
+
+	Location   string // header of a response from the policies
+	Key        string // the key in the service document that has produced the response, if any
+	KeyMessage string // the reason that it gives
 
 	Failover record.CanServe // set if this gateway has no usable backend for the request
 	// FailoverOptional is record.Failover.Optional.
@@ -85,17 +90,18 @@ func (e *explaining) explain() Explanation {
 		return explainRefusal(e.out, no)
 	}
 	e.checkHost()
-	for _, meant := range e.preflight(e.arrival.Scheme) {
+	announced := e.announced(e.arrival.Scheme)
+	for _, meant := range announced.corsCandidates() {
 		trial := *e
 		trial.exchange = meant
 		trial.names()
 		y := trial.watched()
 		if err := trial.program().Preflight(e.in.Context(), y, &trial); err == nil && y.Response != nil {
-			trial.out.Status = y.Response.HTTP.StatusCode
+			trial.noteResponse(y)
 			return trial.out
 		}
 	}
-	if !claimed || !e.answersOver(e.in, e.arrival.Scheme) {
+	if !claimed && !e.adopt(announced) || !e.answersOver(e.in, e.arrival.Scheme) {
 		if e.api == nil && e.g.unclaimed != nil {
 			out := *e.in
 			out.Host = e.clientHost
@@ -103,7 +109,17 @@ func (e *explaining) explain() Explanation {
 		}
 		return e.unmatched()
 	}
+	return e.matchedRequest()
+}
+
+// matchedRequest explains a request that matches an API, and one of its operations if it has any.
+func (e *explaining) matchedRequest() Explanation {
 	e.names()
+	if e.api.config.ClientRules.Exceeds(e.in.ContentLength) {
+		return explainRefusal(e.out, &refusal{
+			status: http.StatusRequestEntityTooLarge, reason: record.ReasonLargeBody, message: "The body is larger than maxBodySize",
+		})
+	}
 	if d, ok := e.authorize(); !ok {
 		no := d.refusal()
 		if d.unchecked {
@@ -213,9 +229,23 @@ func (e *explaining) run() Explanation {
 	case y.Response == nil || y.Response.HTTP == nil:
 		return explainRefusal(e.out, &refusal{status: http.StatusInternalServerError, reason: ReasonInternal, message: "the policies produced no response"})
 	case len(e.out.Forwards) == 0 || y.Response.HTTP.StatusCode != http.StatusOK:
-		e.out.Status = y.Response.HTTP.StatusCode
+		e.noteResponse(y)
 	}
 	return e.out
+}
+
+// noteResponse records a response that the policies have produced, and the key of the API that caused it.
+func (e *explaining) noteResponse(y *policy.Exchange) {
+	e.out.Status = y.Response.HTTP.StatusCode
+	e.out.Location = y.Veil(e.p.MaskKeys(y.Response.HTTP.Header.Get("Location")))
+	if len(e.out.Forwards) > 0 {
+		return
+	}
+	for _, step := range e.out.Policies {
+		if step.Section == "inbound" || step.Section == "backend" { // the last of these has ended the request
+			e.out.Key, e.out.KeyMessage = step.Key, strings.TrimPrefix(step.Message, "failed: ")
+		}
+	}
 }
 
 // watched returns the initial state for the policies and records each step.

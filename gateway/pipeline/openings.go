@@ -198,7 +198,7 @@ func (c *comparison) compareBelow(host, at string) {
 		if !c.after.find(&is, r) && (is.api != nil || c.after.config.Default == "" || c.after.config.OnlyAPIs) {
 			continue // it would get a 404
 		}
-		if is.api != nil && is.api.config.Redirects {
+		if is.api != nil && is.api.config.Redirect != nil {
 			continue // it reaches no backend
 		}
 		if was.api != nil && was.api.trie != nil && was.op == nil {

@@ -1,8 +1,10 @@
 package pipeline
 
 import (
+	"errors"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -70,6 +72,75 @@ func TestPreflight(t *testing.T) {
 		got := []any{status, allowed, len(s.asked()), len(explained.Forwards)}
 		if diff := cmp.Diff([]any{tt.status, tt.allowed, tt.calls, tt.calls}, got); diff != "" {
 			t.Errorf("%s of %s: status, origin allowed, calls, calls explained (-want +got)\n%s", tt.path, tt.origin, diff)
+		}
+	}
+}
+
+func TestForwardedPreflight(t *testing.T) {
+	s := newStage(t)
+	s.backend("b", says(204, ""), nil)
+	withSwitch := func(l policy.Literal) *policy.Program {
+		one, problems := policy.NewSwitch(l)
+		if len(problems) > 0 {
+			t.Fatal(problems)
+		}
+		return policy.Link((*policy.Tree)(nil).WithSwitches([]policy.Switch{one}))
+	}
+	filter := func(action string) *policy.Program {
+		return withSwitch(policy.Literal{
+			Name: "ip-filter", Attributes: map[string]string{"action": action}, Children: []policy.Literal{{Name: "address", Text: "::2"}},
+		})
+	}
+	cors := withSwitch(policy.Literal{Name: "cors", Children: []policy.Literal{
+		{Name: "allowed-origins", Children: []policy.Literal{{Name: "origin", Text: "*"}}},
+	}})
+	onlyForPut := program(t, `<choose><when condition="@(context.Request.Method == &quot;PUT&quot;)">
+		<return-response><set-status code="401"/></return-response></when></choose>`)
+	put := func(name string, p *policy.Program) Operation {
+		return Operation{Name: name, Method: "PUT", URLTemplate: "/" + name, Program: p}
+	}
+	operations := []Operation{
+		put("open", nil), put("admitted", filter("forbid")), put("filtered", filter("allow")), put("cors", cors), put("policy", onlyForPut),
+	}
+	s.config.APIs = []API{
+		{Name: "on", Path: "/on", Backend: "b", Operations: operations, ForwardsPreflights: true},
+		{Name: "off", Path: "/off", Backend: "b", Operations: operations},
+		{Name: "key", Path: "/key", Backend: "b", Operations: operations, ForwardsPreflights: true, SubscriptionRequired: true},
+	}
+	s.apply()
+	for _, tt := range []struct {
+		path, announced, body string
+		status                int
+	}{
+		{"/on/open", "PUT", "", 204},
+		{"/on/admitted", "PUT", "", 204},
+		{"/on/cors", "PUT", "", 200},
+		{"/on/open", "PUT", "a body", 404},
+		{"/on/open", "DELETE", "", 404},
+		{"/on/open", "", "", 404},
+		{"/on/unlisted", "PUT", "", 404},
+		{"/on/filtered", "PUT", "", 403},
+		{"/on/policy", "PUT", "", 404},
+		{"/off/open", "PUT", "", 404},
+		{"/key/open", "PUT", "", 401},
+	} {
+		r := httptest.NewRequest(http.MethodOptions, "http://x.test"+tt.path, strings.NewReader(tt.body))
+		r.RequestURI = ""
+		r.Header = http.Header{"Origin": {"https://app.test"}, "Access-Control-Request-Method": {tt.announced}}
+		explained := s.Explain(t.Context(), r.Clone(t.Context()), s.o.Arrival(t.Context()))
+		var status, calls int
+		resp, err := s.RoundTrip(r)
+		if no, refused := errors.AsType[*refusal](err); refused {
+			status = no.status
+		} else if err == nil {
+			status = resp.StatusCode
+			_ = resp.Body.Close()
+		}
+		if tt.status == 204 {
+			calls = 1
+		}
+		if diff := cmp.Diff([]int{tt.status, calls, calls}, []int{status, len(s.asked()), len(explained.Forwards)}); diff != "" {
+			t.Errorf("%+v: status, calls, calls explained (-want +got)\n%s", tt, diff)
 		}
 	}
 }

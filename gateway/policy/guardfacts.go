@@ -6,9 +6,12 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
+
+	"meridian/routing"
 )
 
 // accessFacts is what Program.Guards needs to know about an element.
@@ -109,10 +112,7 @@ func addressGuards(e *element) (out []Guard) {
 	action, constant := e.attribute("action").literal()
 	var listed []Range
 	for _, child := range e.children {
-		from, _ := child.attribute("from").literal()
-		to, _ := child.attribute("to").literal()
-		first, err := parseAddress(cmp.Or(from, canonicalParts(child.parts)))
-		last, _ := parseAddress(cmp.Or(to, canonicalParts(child.parts)))
+		first, last, err := addressLimits(child)
 		constant = constant && err == nil
 		family := strconv.FormatBool(first.Is6())
 		listed = append(listed, Range{family + string(first.AsSlice()), Only(family + string(last.AsSlice())).To})
@@ -127,6 +127,19 @@ func addressGuards(e *element) (out []Guard) {
 		out = append(out, Guard{Test: e.name, Allowed: []Range{{"", r.From}, AtLeast(r.To)}})
 	}
 	return out
+}
+
+// addressLimits returns the first and the last address of an entry in an <ip-filter>.
+func addressLimits(e *element) (first, last netip.Addr, err error) {
+	text := canonicalParts(e.parts)
+	if network, err := netip.ParsePrefix(text); err == nil {
+		return network.Addr(), routing.LastAddr(network), nil
+	}
+	from, _ := e.attribute("from").literal()
+	to, _ := e.attribute("to").literal()
+	last, _ = parseAddress(cmp.Or(to, text)) // the compiler has checked the pair
+	first, err = parseAddress(cmp.Or(from, text))
+	return first, last, err
 }
 
 // credentialFacts splits the check of a header, a token or a certificate into one guard for each of its lists.

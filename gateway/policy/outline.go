@@ -5,6 +5,7 @@ package policy
 type OutlineEntry struct {
 	Section string // inbound, backend, outbound or on-error
 	Element string
+	Key     string // of a switch
 	Scope   Scope
 	Depth   int // number of elements that enclose it within the section
 	File    string
@@ -34,7 +35,9 @@ func appendOutline(out []OutlineEntry, s section, steps []step, depth int) []Out
 		if e.at.Line == 0 { // the implicit forward-request
 			continue
 		}
-		out = append(out, OutlineEntry{Section: s.String(), Element: e.name, Scope: e.scope, Depth: depth, File: e.file, Line: e.at.Line})
+		out = append(out, OutlineEntry{
+			Section: s.String(), Element: e.name, Key: e.key, Scope: e.scope, Depth: depth, File: e.file, Line: e.at.Line,
+		})
 		out = appendOutline(out, s, e.inner, depth+1)
 	}
 	return out

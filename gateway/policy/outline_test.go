@@ -26,12 +26,12 @@ func TestOutline(t *testing.T) {
 		<base />
 	</inbound><outbound><set-status code="200" reason="OK" /></outbound></policies>`)
 	want := []OutlineEntry{
-		{"inbound", "choose", ScopeAPI, 0, "orders.xml", 2},
-		{"inbound", "include-fragment", ScopeAPI, 1, "orders.xml", 3},
-		{"inbound", "set-header", ScopeAPI, 2, "tag.xml", 1},
-		{"inbound", "set-method", ScopeAPI, 1, "orders.xml", 4},
-		{"inbound", "set-method", ScopeGlobal, 0, "global.xml", 1},
-		{"outbound", "set-status", ScopeAPI, 0, "orders.xml", 7},
+		{"inbound", "choose", "", ScopeAPI, 0, "orders.xml", 2},
+		{"inbound", "include-fragment", "", ScopeAPI, 1, "orders.xml", 3},
+		{"inbound", "set-header", "", ScopeAPI, 2, "tag.xml", 1},
+		{"inbound", "set-method", "", ScopeAPI, 1, "orders.xml", 4},
+		{"inbound", "set-method", "", ScopeGlobal, 0, "global.xml", 1},
+		{"outbound", "set-status", "", ScopeAPI, 0, "orders.xml", 7},
 	}
 	if diff := cmp.Diff(want, Link(global, orders).Outline()); diff != "" {
 		t.Errorf("outline (-want +got):\n%s", diff)

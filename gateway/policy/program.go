@@ -11,6 +11,7 @@ import (
 type step struct {
 	name  string
 	id    string // id of the element, for context.LastError.PolicyId
+	key   string // of a switch, in the service document
 	scope Scope
 	path  string // choose[1]/when[2]
 	file  string
@@ -166,6 +167,9 @@ func (p *Program) effective(s section, level int) []step {
 func (p *Program) Plain() bool {
 	return p == nil || p.plain && len(p.switches)+len(p.headerSwitches) == 0
 }
+
+// OnlyHasSwitches reports whether the program's documents do nothing but forward the request.
+func (p *Program) OnlyHasSwitches() bool { return p == nil || p.plain }
 
 // KeepsRequestHeaders reports whether the program leaves the request headers unchanged, so that
 // the caller need not copy them. That is the case if it has only switches that read them.

@@ -65,9 +65,9 @@ func varyByOrigin(cors runner) runner {
 	}
 }
 
-// At returns the switch with the position that traces show.
-func (s Switch) At(file string, line, column int) Switch {
-	s.step.file, s.step.at = file, position{line, column}
+// At returns the switch with the key and the position that traces show.
+func (s Switch) At(key, file string, line, column int) Switch {
+	s.step.key, s.step.file, s.step.at = key, file, position{line, column}
 	return s
 }
 

@@ -92,6 +92,7 @@ type TraceEntry struct {
 	Section string       `json:"section"`
 	Scope   string       `json:"scope"`
 	Element string       `json:"element"`
+	Key     string       `json:"key,omitempty"`  // of a switch, such as apiDefaults.allow
 	Path    string       `json:"path,omitempty"` // choose[1]/when[2]
 	File    string       `json:"file,omitempty"`
 	Line    int          `json:"line,omitempty"`
@@ -115,7 +116,7 @@ func (r *run) note(message string) {
 		Section: r.section.String(), Depth: r.depth - 1, Message: r.hidden.veil(message),
 	}
 	if s != nil {
-		entry.Scope, entry.Element, entry.Path = s.scope.String(), s.name, s.path
+		entry.Scope, entry.Element, entry.Key, entry.Path = s.scope.String(), s.name, s.key, s.path
 		entry.File, entry.Line, entry.Column = s.file, s.at.Line, s.at.Column
 	}
 	if len(r.values) > 0 {

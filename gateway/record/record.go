@@ -107,6 +107,9 @@ const (
 	ReasonTrace   = "trace_refused"   // the response would reveal headers that were added for the backend
 )
 
+// ReasonLargeBody is the reason for refusing a request whose body exceeds the limit of its API.
+const ReasonLargeBody = "body_too_large"
+
 // RefusesMethod returns the reason why requests with this method are not sent to
 // backends, or "" if they are.
 func RefusesMethod(method string) string {

@@ -63,6 +63,7 @@ func (im *importer) standaloneAPI(root node, o OpenAPIOptions) {
 	if backend != "" {
 		e.body.Set("serviceUrl", backend)
 	}
+	e.body.Set("forwardPreflights", true) // definitions rarely list OPTIONS, even if their servers handle CORS
 	if im.addPaths(root, e, false); len(e.parts) == 0 {
 		im.refuse(root.get("paths"), "the definition has no operations that can be imported")
 		return

@@ -5,7 +5,6 @@ import (
 	"net/netip"
 	"slices"
 
-	"meridian/configs/netparse"
 	"meridian/routing"
 )
 
@@ -81,7 +80,7 @@ func (t *translator) ipBased(g *Group, endpoints []endpoint) *profile {
 func assignRanges(endpoints []endpoint, owners map[netip.Prefix]int) {
 	var starts []netip.Addr
 	for block := range owners {
-		starts = append(starts, block.Addr(), cmp.Or(netparse.LastOf(block).Next(), block.Addr()))
+		starts = append(starts, block.Addr(), cmp.Or(routing.LastAddr(block).Next(), block.Addr()))
 	}
 	slices.SortFunc(starts, netip.Addr.Compare)
 	starts = slices.Compact(starts)
@@ -89,7 +88,7 @@ func assignRanges(endpoints []endpoint, owners map[netip.Prefix]int) {
 		for bits := first.BitLen(); bits >= 0; bits-- {
 			block := netip.PrefixFrom(first, bits).Masked()
 			if owner, found := owners[block]; found {
-				r := routing.AddrRange{First: first, Last: netparse.LastOf(block)}
+				r := routing.AddrRange{First: first, Last: routing.LastAddr(block)}
 				if i+1 < len(starts) && block.Contains(starts[i+1]) {
 					r.Last = starts[i+1].Prev()
 				}

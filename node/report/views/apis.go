@@ -48,6 +48,9 @@ func showAPI(a *pipeline.API) api.API {
 	if a.URL != nil {
 		out.ServiceURL = a.URL.Redacted()
 	}
+	if a.Redirect != nil {
+		out.RedirectTo = a.Redirect.String()
+	}
 	for _, o := range a.Operations {
 		op := api.APIOperation{
 			Name: o.Name, DisplayName: o.DisplayName, Method: o.Method, URLTemplate: o.URLTemplate, OwnPolicies: o.Program != a.Program,
@@ -63,7 +66,7 @@ func showAPI(a *pipeline.API) api.API {
 func showPolicies(p *policy.Program) (out []api.PolicyElement) {
 	for _, e := range p.Outline() {
 		out = append(out, api.PolicyElement{
-			Section: e.Section, Element: e.Element, Scope: e.Scope.String(), Depth: e.Depth, File: e.File, Line: e.Line,
+			Section: e.Section, Element: e.Element, Key: e.Key, Scope: e.Scope.String(), Depth: e.Depth, File: e.File, Line: e.Line,
 		})
 	}
 	return out

@@ -30,6 +30,7 @@ apis:
       - {name: list, method: GET, urlTemplate: /}
       - {name: add, method: post, urlTemplate: /, policies: {file: key.xml}}
   - {name: files, serviceUrl: "http://192.0.2.11/files"}
+  - {name: old, path: /old, allow: [10.0.0.0/8], redirect: {to: "https://example.net/new"}}
 `
 	const policies = `<policies><inbound><base /><set-header name="Key"><value>{{key}}</value></set-header></inbound></policies>`
 	bundle, err := configs.NewBundle("service.yaml", []byte(document), func(string) ([]byte, error) { return []byte(policies), nil })
@@ -53,6 +54,10 @@ apis:
 			},
 		},
 		{Name: "files", DisplayName: "files", Path: "/", ServiceURL: "http://192.0.2.11/files"},
+		{Name: "old", DisplayName: "old", Path: "/old", RedirectTo: "https://example.net/new", Policies: []api.PolicyElement{
+			{Section: "inbound", Element: "ip-filter", Key: "allow", Scope: "api", File: "service.yaml", Line: 20},
+			{Section: "inbound", Element: "redirect", Key: "redirect", Scope: "api", File: "service.yaml", Line: 20},
+		}},
 	}}
 	if diff := cmp.Diff(want, listAPIs(service)); diff != "" {
 		t.Errorf("APIs (-want +got):\n%s", diff)

@@ -260,6 +260,10 @@ func outcomeText(e *pipeline.Explanation) string {
 	switch {
 	case e.Reason != "":
 		return fmt.Sprintf("the gateway responds with %d (%s): %s", e.Status, e.Reason, e.Message)
+	case e.Location != "" && e.Status/100 == 3:
+		return fmt.Sprintf("redirected to %s with status %d", e.Location, e.Status)
+	case e.Key != "":
+		return fmt.Sprintf("the key %s responds with %d: %s", e.Key, e.Status, e.KeyMessage)
 	case e.Status != 0:
 		return fmt.Sprintf("a policy responds with %d", e.Status)
 	case len(e.Forwards) == 0:

@@ -147,7 +147,7 @@ func (x *Index) addAPIs() {
 	for i := range s.APIs {
 		a := &s.APIs[i]
 		from := api.named(a.Name)
-		if x.linkURL(from, a.URL); a.URL == nil && !a.Redirects {
+		if x.linkURL(from, a.URL); a.URL == nil && a.Redirect == nil {
 			x.link(from, backend.named(a.Backend))
 		}
 		for _, p := range a.Access.Products {
