@@ -120,7 +120,8 @@ func TestNetworksInAddressFiltersAreCompared(t *testing.T) {
 			if action == "forbid" {
 				open, closed = closed, open
 			}
-			if tightened, loosened := open.OpenedBy(closed, false, nil), closed.OpenedBy(open, false, nil); tightened != nil || loosened == nil {
+			tightened, loosened := open.OpenedBy(closed, false, nil), closed.OpenedBy(open, false, nil)
+			if tightened != nil || loosened == nil {
 				t.Errorf("%s %q: got the openings %q and %q, want some only in the second", action, tt, tightened, loosened)
 			}
 		}
