@@ -184,4 +184,4 @@ const (
 	BeaconCertificateMissing = "beacon_certificate_missing"
 )
 
-const problemCount = 171
+const problemCount = 172
