@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"meridian/routing"
 )
 
 // TestAllocationsPerRequest limits the allocations of the server and the handler together. The
@@ -16,7 +18,8 @@ func TestAllocationsPerRequest(t *testing.T) {
 	res := &http.Response{
 		StatusCode: http.StatusOK, ContentLength: 1, Header: http.Header{"Content-Length": {"1"}}, Body: io.NopCloser(&body),
 	}
-	g := start(t, Options{Router: routeFunc(here), Local: roundTrip(func(r *http.Request) (*http.Response, error) {
+	shop := func(string) (routing.ProfileName, bool) { return "shop", false }
+	g := start(t, Options{Router: routeFunc(here), ProfileOf: shop, Local: roundTrip(func(r *http.Request) (*http.Response, error) {
 		body.Reset("!")
 		_, err := io.Copy(io.Discard, r.Body)
 		return res, err

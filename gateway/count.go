@@ -26,7 +26,7 @@ func (x *exchange) count() {
 	if x.grpc != nil {
 		g.stats.GRPCCalls[x.grpc.code].Add(1)
 	}
-	if x.outcome.IsTraffic() && g.opts.ProfileOf != nil {
+	if (x.outcome.IsTraffic() || x.outcome == stats.OutcomeRedirect) && g.opts.ProfileOf != nil {
 		x.countForProfile(&r)
 	}
 	if x.outcome.IsTraffic() {
@@ -41,6 +41,12 @@ func (x *exchange) count() {
 func (x *exchange) countForProfile(r *stats.Request) {
 	name, overridden := x.g.opts.ProfileOf(x.arrival.Host)
 	profile := x.g.stats.Profile(name)
+	if !x.arrival.Relayed && !x.signed {
+		profile.CountResponse(r, x.responseReason(r.Status))
+	}
+	if !x.outcome.IsTraffic() {
+		return
+	}
 	if unused := x.isRepeat && (r.Status == 0 || r.Status >= http.StatusBadRequest); !x.probe && !unused {
 		r.HandledIn, r.MatchedAPI = routing.LocationName(x.handledIn(r.Status)), x.record.API
 		r.Limited = x.record.Attempts == 0 && (r.Status == http.StatusTooManyRequests || isQuota(x.reason))
@@ -53,6 +59,14 @@ func (x *exchange) countForProfile(r *stats.Request) {
 	if overridden && x.route.Reason.Late() { // too large to keep for every profile of a disabled location
 		profile.ArrivedLate(x.route.OffSince, x.arrival.Client.Addr(), x.start)
 	}
+}
+
+// responseReason returns the reason for an error response, which a policy or another gateway may have generated.
+func (x *exchange) responseReason(status int) string {
+	if x.reason == "" && status >= http.StatusInternalServerError {
+		return x.w.Header().Get(headerReason)
+	}
+	return string(x.reason)
 }
 
 // isQuota reports whether a reason is that of a quota, whose status is 403.

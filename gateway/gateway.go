@@ -89,7 +89,8 @@ func New(o Options) (*Gateway, error) {
 		return nil, errors.Join(err, g.unbind())
 	}
 	if o.Registerer != nil {
-		if err := o.Registerer.Register(g.stats.Collector(g.Counts, o.HasAPI)); err != nil {
+		metrics := stats.CollectorOptions{Location: o.Location, Counts: g.Counts, HasAPI: o.HasAPI, HasProfile: o.HasProfile}
+		if err := o.Registerer.Register(g.stats.Collector(metrics)); err != nil {
 			return nil, errors.Join(fmt.Errorf("registering gateway metrics: %w", err), g.unbind())
 		}
 	}

@@ -24,6 +24,7 @@ import (
 	"meridian/gateway/disposition"
 	"meridian/gateway/peerlink"
 	"meridian/gateway/servercert"
+	"meridian/gateway/stats"
 	"meridian/internal/testing/certtest"
 	"meridian/internal/testing/waittest"
 	"meridian/routing"
@@ -264,7 +265,7 @@ func writeFile(t *testing.T, path string, data []byte) {
 func metric(t *testing.T, g *Gateway, name string, labels ...string) int {
 	t.Helper()
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(g.stats.Collector(g.Counts, nil))
+	registry.MustRegister(g.stats.Collector(stats.CollectorOptions{Counts: g.Counts}))
 	families, err := registry.Gather()
 	if err != nil {
 		t.Fatal(err)

@@ -67,6 +67,8 @@ type Options struct {
 	RulesOf func(*http.Request) *clientrules.Rules
 	// HasAPI reports whether an API exists. The metrics of other APIs are deleted. It may be nil.
 	HasAPI func(name string) bool
+	// HasProfile is like HasAPI, for the profiles that ProfileOf returns.
+	HasProfile func(name routing.ProfileName) bool
 
 	// IsHealthCheck reports whether a request has the signature of a node's health check. It may be nil.
 	IsHealthCheck func(*http.Request) bool

@@ -127,7 +127,7 @@ func TestOptions(t *testing.T) {
 func taken(t *testing.T) prometheus.Registerer {
 	t.Helper()
 	reg := prometheus.NewRegistry()
-	if err := reg.Register(stats.New().Collector(nil, nil)); err != nil {
+	if err := reg.Register(stats.New().Collector(stats.CollectorOptions{})); err != nil {
 		t.Fatal(err)
 	}
 	return reg

@@ -28,9 +28,9 @@ type seriesKey struct {
 
 // apiStats counts the requests of one API.
 type apiStats struct {
-	classes [6]atomic.Uint64 // by the first digit of the status; index 0 counts requests without a response
-	in, out atomic.Uint64    // bytes of bodies and tunnels
-	latency atomicHistogram
+	classes [numClasses]atomic.Uint64
+	in, out atomic.Uint64 // bytes of bodies and tunnels
+	latency latencyHistogram
 }
 
 func (s *apiSeries) get(k seriesKey) *apiStats {
@@ -75,16 +75,22 @@ func (s *apiSeries) prune(exists func(api string) bool) *map[seriesKey]*apiStats
 }
 
 func (a *apiStats) count(r *Request) {
-	class := r.Status / 100
-	if class < 0 || class >= len(a.classes) {
-		class = 0
-	}
-	a.classes[class].Add(1)
+	a.classes[classOf(r.Status)].Add(1)
 	a.in.Add(uint64(max(0, r.Received)))
 	a.out.Add(uint64(max(0, r.Sent)))
 	if !r.Tunnel {
 		a.latency.observe(r.Took)
 	}
+}
+
+const numClasses = 6
+
+// classOf returns the first digit of a status, or 0 if there was no valid response.
+func classOf(status int) int {
+	if class := status / 100; class > 0 && class < numClasses {
+		return class
+	}
+	return 0
 }
 
 // className returns the label of a status class, such as "2xx".

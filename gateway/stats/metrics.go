@@ -6,15 +6,15 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"meridian/gateway/wire/grpcwire"
+	"meridian/routing"
 )
 
 // collector exports the gateway's stats as metrics. To bound cardinality, label values
-// are limited to outcomes, reasons, status classes, gRPC codes, and the service's locations and
-// APIs.
+// are limited to outcomes, reasons, status classes, gRPC codes, and the plan's locations,
+// profiles and APIs.
 type collector struct {
 	live     *Recorder
-	counts   func() Counts
-	hasAPI   func(string) bool
+	opts     CollectorOptions
 	requests *prometheus.Desc
 	errors   *prometheus.Desc
 	aborted  *prometheus.Desc
@@ -28,6 +28,19 @@ type collector struct {
 
 	// By location and API.
 	apiRequests, apiSeconds, received, sent *prometheus.Desc
+
+	// By profile and location.
+	serviceRequests, serviceSeconds *prometheus.Desc
+}
+
+// CollectorOptions are the parameters of Recorder.Collector.
+type CollectorOptions struct {
+	Location string
+	Counts   func() Counts
+
+	// The series of an API or a profile end when it no longer exists. Both functions may be nil.
+	HasAPI     func(string) bool
+	HasProfile func(routing.ProfileName) bool
 }
 
 // scalarMetric is a metric without labels.
@@ -37,12 +50,11 @@ type scalarMetric struct {
 	read func(Counts) float64
 }
 
-// Collector returns the metrics of s and of counts. The series of an API are deleted when hasAPI,
-// which may be nil, returns false for it.
-func (s *Recorder) Collector(counts func() Counts, hasAPI func(string) bool) prometheus.Collector {
+// Collector returns the metrics of s and of o.Counts.
+func (s *Recorder) Collector(o CollectorOptions) prometheus.Collector {
 	api := []string{"location", "api"}
 	return &collector{
-		live: s, counts: counts, hasAPI: hasAPI,
+		live: s, opts: o,
 		requests: prometheus.NewDesc("meridian_gateway_requests_total", "Number of requests, by outcome.", []string{"outcome"}, nil),
 		errors:   prometheus.NewDesc("meridian_gateway_request_errors_total", "Number of requests whose response had status 500 or above, or was interrupted by the gateway. Includes gRPC calls with an equivalent status.", []string{"outcome"}, nil),
 		aborted:  prometheus.NewDesc("meridian_gateway_request_aborts_total", "Number of requests whose client disconnected before the end of the response.", []string{"outcome"}, nil),
@@ -57,6 +69,13 @@ func (s *Recorder) Collector(counts func() Counts, hasAPI func(string) bool) pro
 		apiSeconds:  prometheus.NewDesc("meridian_gateway_api_request_duration_seconds", "Time from the start of a request to the end of its response, by location and API, excluding tunnels.", api, nil),
 		received:    prometheus.NewDesc("meridian_gateway_received_bytes_total", "Bytes received from clients in request bodies and tunnels.", api, nil),
 		sent:        prometheus.NewDesc("meridian_gateway_sent_bytes_total", "Bytes sent to clients in response bodies and tunnels.", api, nil),
+
+		serviceRequests: prometheus.NewDesc("meridian_service_requests_total",
+			"Number of requests that clients sent to this gateway, wherever they were served, by status class and result.",
+			[]string{"profile", "location", "class", "result"}, nil),
+		serviceSeconds: prometheus.NewDesc("meridian_service_request_duration_seconds",
+			"Time from the start of a request to the end of its response, for requests with the result ok, excluding tunnels.",
+			[]string{"profile", "location"}, nil),
 
 		scalars: []scalarMetric{
 			{prometheus.NewDesc("meridian_gateway_late_requests_total", "Number of requests that arrived while the location or node was disabled.", nil, nil), prometheus.CounterValue, func(c Counts) float64 { return float64(c.LateTotal) }},
@@ -78,7 +97,10 @@ func (s *Recorder) Collector(counts func() Counts, hasAPI func(string) bool) pro
 
 // Describe implements prometheus.Collector.
 func (c *collector) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{c.requests, c.errors, c.aborted, c.seconds, c.refused, c.relayed, c.reasons, c.late, c.grpc, c.apiRequests, c.apiSeconds, c.received, c.sent} {
+	for _, d := range []*prometheus.Desc{
+		c.requests, c.errors, c.aborted, c.seconds, c.refused, c.relayed, c.reasons, c.late, c.grpc,
+		c.apiRequests, c.apiSeconds, c.received, c.sent, c.serviceRequests, c.serviceSeconds,
+	} {
 		out <- d
 	}
 	for _, n := range c.scalars {
@@ -88,7 +110,7 @@ func (c *collector) Describe(out chan<- *prometheus.Desc) {
 
 // Collect implements prometheus.Collector.
 func (c *collector) Collect(out chan<- prometheus.Metric) {
-	now := c.counts()
+	now := c.opts.Counts()
 	counter := func(d *prometheus.Desc, n uint64, labels ...string) {
 		out <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, float64(n), labels...)
 	}
@@ -96,7 +118,7 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 		counter(c.requests, o.Requests, string(name))
 		counter(c.errors, o.Errors, string(name))
 		counter(c.aborted, o.Aborted, string(name))
-		out <- constHistogram(c.seconds, o.Latency, c.live.outcomes[name].latency.micros.Load(), string(name))
+		out <- c.live.outcomes[name].exported.metric(c.seconds, string(name))
 	}
 	for reason, n := range now.Refused {
 		counter(c.refused, n, reason)
@@ -115,7 +137,7 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 	if p := c.live.Late.current.Load(); p != nil {
 		out <- constHistogram(c.late, now.Late.Ages, p.ages.micros.Load())
 	}
-	if apis := c.live.apis.prune(c.hasAPI); apis != nil {
+	if apis := c.live.apis.prune(c.opts.HasAPI); apis != nil {
 		for k, a := range *apis {
 			for i := range a.classes {
 				if n := a.classes[i].Load(); n > 0 {
@@ -124,18 +146,27 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 			}
 			counter(c.received, a.in.Load(), k.location, k.api)
 			counter(c.sent, a.out.Load(), k.location, k.api)
-			out <- constHistogram(c.apiSeconds, a.latency.snapshot(), a.latency.micros.Load(), k.location, k.api)
+			out <- a.latency.metric(c.apiSeconds, k.location, k.api)
 		}
 	}
 	for _, n := range c.scalars {
 		out <- prometheus.MustNewConstMetric(n.desc, n.kind, n.read(now))
+	}
+	c.collectServices(out)
+}
+
+func (c *collector) collectServices(out chan<- prometheus.Metric) {
+	for name, p := range c.live.profiles.all {
+		if name == "" || c.opts.HasProfile == nil || c.opts.HasProfile(name) { // "" has the hosts of no profile
+			p.responses.collect(out, c.serviceRequests, c.serviceSeconds, string(name), c.opts.Location)
+		}
 	}
 }
 
 // constHistogram converts h to a Prometheus histogram with a bound at every second
 // power of two from 256 µs to 19 hours. These coincide with bucket bounds of h, so the
 // conversion is exact.
-func constHistogram(d *prometheus.Desc, h Histogram, micros uint64, labels ...string) prometheus.Metric {
+func constHistogram(d *prometheus.Desc, h Histogram, micros uint64) prometheus.Metric {
 	bounds := map[float64]uint64{}
 	seen, next := uint64(0), 0
 	for bit := 8; bit < topBit; bit += 2 {
@@ -145,5 +176,5 @@ func constHistogram(d *prometheus.Desc, h Histogram, micros uint64, labels ...st
 		}
 		bounds[bound.Seconds()] = seen
 	}
-	return prometheus.MustNewConstHistogram(d, h.Count(), float64(micros)/1e6, bounds, labels...)
+	return prometheus.MustNewConstHistogram(d, h.Count(), float64(micros)/1e6, bounds)
 }

@@ -23,6 +23,7 @@ type Profile struct {
 	clients                 clientStats
 	served, relayed, errors atomic.Uint64
 	latency                 atomicHistogram
+	responses               responses
 	late                    LateTracker // has a single period
 	results                 lazyMap[routing.LocationName, Results]
 	apis                    atomic.Pointer[map[string]*Results] // see CountAPIs

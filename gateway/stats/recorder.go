@@ -58,6 +58,7 @@ type Recorder struct {
 type outcomeStats struct {
 	requests, errors, aborted atomic.Uint64
 	latency                   atomicHistogram
+	exported                  latencyHistogram // the same durations as latency
 }
 
 type clientStats struct{ requests, rejected, refused, abandoned atomic.Uint64 }
@@ -119,6 +120,7 @@ func (s *Recorder) Count(r *Request) {
 		s.Tunnels.Add(-1)
 	} else {
 		o.latency.observe(r.Took)
+		o.exported.observe(r.Took)
 	}
 	if r.Outcome == OutcomeRefused {
 		s.refused.get(r.Reason).Add(1)

@@ -52,7 +52,7 @@ func (ed *Edge) OpenGateway(g GatewayOptions) (err error) {
 		Alternatives: ed.requestAlternatives, Streams: ed.relayedStreamHandler, Starting: ed.opts.APIs.ListingServices, Balanced: ed.opts.Router.Balanced, Samples: g.Samples, Beacon: g.Beacon,
 		Node: ed.opts.Node, Location: string(ed.opts.Location), NotReady: ed.opts.Router.NotReady, Restrict: ed.opts.Router.Restrict,
 		Relayed: ed.apis.Invalidate, HasAPI: ed.apis.HasAPI, RulesOf: ed.apis.ClientRules,
-		Stranded: ed.Stranded, ActivityOf: g.ActivityOf, Routed: g.Routed, Tracer: g.Tracer,
+		Stranded: ed.Stranded, ActivityOf: g.ActivityOf, Routed: g.Routed, Tracer: g.Tracer, HasProfile: ed.hasProfile,
 		Random: g.Random, ServedNames: ed.servedNames, OpenFiles: fdlimit.Get(),
 		IsHealthCheck: ed.opts.Router.IsHealthCheck, TrustedHeaders: c.TrustedProxyHeaders,
 		Limits: ed.limits(), Trusted: c.TrustedProxies, Redirect: c.Redirect, ProfileOf: ed.countedProfile, GateOf: g.GateOf,
@@ -150,6 +150,14 @@ func (ed *Edge) countedProfile(host string) (name routing.ProfileName, overridde
 		}
 	}
 	return "", false
+}
+
+// hasProfile implements gateway.Options.HasProfile.
+func (ed *Edge) hasProfile(name routing.ProfileName) (known bool) {
+	if l := ed.opts.Live(); l != nil {
+		_, known = l.Structure.ProfileID(name)
+	}
+	return known
 }
 
 // GatewayAddrs returns the addresses the gateway is bound to.
