@@ -14,7 +14,7 @@ import (
 func TestAlerts(t *testing.T) {
 	need(t, "promtool")
 	run(t, "promtool", "check", "rules", root+"/packaging/prometheus/meridian.rules.yml")
-	run(t, "promtool", "test", "rules", "testdata/alerts.yml")
+	run(t, "promtool", "test", "rules", "testdata/alerts.yml", "testdata/outages.yml", "testdata/services.yml")
 	page, err := os.ReadFile(root + "/docs/operate/monitoring.md")
 	if err != nil {
 		t.Fatal(err)
@@ -36,9 +36,12 @@ func TestAlerts(t *testing.T) {
 		}
 	}
 	load(t, "packaging/prometheus/meridian.rules.yml", &rules)
-	for _, r := range rules.Groups[0].Rules {
-		if r.Labels["severity"] == "" || r.Annotations["summary"] == "" || r.Annotations["description"] == "" || !strings.HasPrefix(r.Annotations["runbook"], "docs/") {
-			t.Errorf("%s: got %+v, want severity, summary, description and runbook", r.Alert, r)
+	for _, group := range rules.Groups {
+		for _, r := range group.Rules {
+			described := r.Annotations["summary"] != "" && r.Annotations["description"] != ""
+			if r.Alert != "" && (r.Labels["severity"] == "" || !described || !strings.HasPrefix(r.Annotations["runbook"], "docs/")) {
+				t.Errorf("%s: got %+v, want severity, summary, description and runbook", r.Alert, r)
+			}
 		}
 	}
 }

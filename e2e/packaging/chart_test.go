@@ -113,7 +113,7 @@ func TestChartVariants(t *testing.T) {
 			{"Service/meridian-cluster spec publishNotReadyAddresses", "false"},
 		},
 		"--set=serviceMonitor.enabled=true,admin.metricsPort=9153": {
-			{"ServiceMonitor/meridian-metrics spec endpoints", "[map[interval:30s port:metrics]]"},
+			{"ServiceMonitor/meridian-metrics spec endpoints", "[map[interval:5s port:metrics relabelings:[map[action:labeldrop regex:endpoint]]]]"},
 			{"Service/meridian-nodes spec ports 4 name", "metrics"},
 		},
 		"--set=edition=2": {
@@ -142,6 +142,7 @@ func TestChartVariants(t *testing.T) {
 			{"Service/meridian-gateway spec ports 2 port", "8883"},
 			{"Service/meridian-gateway-udp spec ports 0 port", "514"},
 			{"ServiceMonitor/meridian-metrics spec endpoints 0 tlsConfig serverName", "meridian-admin.edge.svc"},
+			{"ServiceMonitor/meridian-metrics spec endpoints 0 relabelings", "[map[action:labeldrop regex:endpoint]]"},
 			// Users' text is neither a template nor YAML.
 			{"Service/meridian-dns-udp metadata annotations note", "{{ .Release.Name }}\n---\nkind: Pod"},
 			{"ConfigMap/meridian-plan data service.yaml", "  # {{ .Release.Name }}\nprimaryNode: westus2-meridian-core-0\n\n"},

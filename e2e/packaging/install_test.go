@@ -54,6 +54,7 @@ func installed(t *testing.T, prefix string) {
 		"lib/systemd/system/meridian.service", "lib/sysusers.d/meridian.conf", "share/man/man1/meridian.1", "share/man/man1/meridian-location-disable.1",
 		"share/bash-completion/completions/meridian", "share/fish/vendor_completions.d/meridian.fish", "share/" + zsh, "share/doc/meridian/LICENSE",
 		"lib/systemd/system/meridian-bgp.service", "share/meridian/bird/bird.conf", "share/doc/meridian/docs/operate/runbooks.md",
+		"share/meridian/prometheus/metrics.md",
 		"share/meridian/prometheus/meridian.rules.yml", "share/meridian/grafana/meridian.json", "share/meridian/helm/meridian/templates/core.yaml",
 	} {
 		if info, err := os.Stat(filepath.Join(prefix, file)); err != nil || info.Size() == 0 || info.Mode().Perm() != 0o644 {

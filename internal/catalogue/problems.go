@@ -20,8 +20,8 @@ func problems() [problemCount]Problem {
 		},
 		{
 			Code: SwitchedOff, Severity: Info, Kind: Answers,
-			Advice: "An operator has disabled something. That is critical for the service's own profile, and a " +
-				"warning for another profile that still gets queries.",
+			Advice: "An operator has disabled something. That is a warning for the service's own profile, and for " +
+				"another that still gets queries.",
 		},
 		{
 			Code: AddressUnknown, Severity: Warning, Kind: Answers,
@@ -106,8 +106,8 @@ func problems() [problemCount]Problem {
 		},
 
 		{
-			Code: LocationLost, Severity: Warning, Kind: Health, Failover: true,
-			Advice: "No gateway of a location is up, so its clients are sent elsewhere.",
+			Code: LocationLost, Severity: Critical, Kind: Health, Failover: true,
+			Advice: "A location's gateways or servers are down. See [the runbook](../operate/runbooks.md#a-region-is-lost).",
 		},
 		{
 			Code: TargetDown, Severity: Warning, Kind: Health, Failover: true,
@@ -547,7 +547,7 @@ func problems() [problemCount]Problem {
 		},
 
 		{
-			Code: Unassigned, Severity: Critical, Kind: Nodes,
+			Code: Unassigned, Severity: Warning, Kind: Nodes,
 			Advice: "The node's location is not in the plan. Correct `node.location`, or add the location. A " +
 				"[witness](../dns/single-active.md#partitions) needs no location in the plan.",
 		},

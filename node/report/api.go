@@ -32,6 +32,9 @@ func (r *Stage) NewAPI(
 	b *base.Stage, st *state.Stage, d *declare.Stage, o *observe.Stage, dc *decide.Stage, s *serve.Stage,
 ) (API, error) {
 	c, v := b.Config, r.newViews(b, st, d, o, dc, s)
+	if err := b.Registry.Register(v.ProblemMetrics()); err != nil {
+		return API{}, fmt.Errorf("registering metrics: %w", err)
+	}
 	if !b.ServesAdmin() {
 		return API{Views: v}, nil
 	}

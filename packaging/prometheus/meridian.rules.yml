@@ -1,6 +1,52 @@
-# Prometheus alerting rules for Meridian. Add this file to rule_files, and scrape the
-# nodes with job_name: meridian. The runbook annotation names a page of the manual.
+# Prometheus alerting and recording rules for Meridian. Add this file to rule_files, and scrape
+# the nodes with job_name: meridian. The runbook annotation names a page of the manual, and
+# metrics.md describes the metrics.
 groups:
+  # These two rules are cheap, and their short interval lets a lost region page within 30 seconds.
+  # With a scrape_interval of 5s, "for" ignores a state that only one scrape has seen.
+  - name: meridian-outages
+    interval: 1s
+    rules:
+      - alert: MeridianCriticalProblem
+        expr: max by (job, code, profile, location) (meridian_problems{severity="critical"}) > 0
+        for: 6s
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            Critical problem {{ $labels.code }}
+            {{- with $labels.profile }} of {{ . }}{{ end }}
+            {{- with $labels.location }} in {{ . }}{{ end }}
+          description: "See the cause and the next step: meridian status"
+          runbook: docs/reference/status-codes.md
+      - alert: MeridianAllNodesDown
+        expr: max by (job) (up{job="meridian"}) == 0
+        for: 15s
+        labels: {severity: critical}
+        annotations:
+          summary: "No node is responding"
+          description: "Check the nodes, and the network between them and Prometheus"
+          runbook: docs/operate/runbooks.md#a-region-is-lost
+  - name: meridian-services
+    rules:
+      # Requests during maintenance and those that the client cancelled are neither good nor bad.
+      - record: profile_location:meridian_service_requests:rate5m
+        expr: sum by (job, profile, location) (rate(meridian_service_requests_total{result!~"maintenance|cancelled"}[5m]))
+      - record: profile_location:meridian_service_ok_requests:rate5m
+        expr: sum by (job, profile, location) (rate(meridian_service_requests_total{result="ok"}[5m]))
+      - record: profile_location:meridian_service_availability:ratio_rate5m
+        expr: profile_location:meridian_service_ok_requests:rate5m / (profile_location:meridian_service_requests:rate5m > 0)
+      - record: profile:meridian_service_availability:ratio_rate5m
+        expr: |
+          sum by (job, profile) (profile_location:meridian_service_ok_requests:rate5m)
+            / (sum by (job, profile) (profile_location:meridian_service_requests:rate5m) > 0)
+      - record: profile_le:meridian_service_request_duration_seconds_bucket:rate5m
+        expr: sum by (job, profile, le) (rate(meridian_service_request_duration_seconds_bucket[5m]))
+      - record: profile_le:meridian_service_fast_requests:ratio_rate5m
+        expr: |
+          profile_le:meridian_service_request_duration_seconds_bucket:rate5m{le=~"0.1|0.25|0.3|0.5"}
+            / ignoring (le) group_left () (profile_le:meridian_service_request_duration_seconds_bucket:rate5m{le="+Inf"} > 0)
+      - record: profile:meridian_service_request_duration_seconds:p99_rate5m
+        expr: histogram_quantile(0.99, profile_le:meridian_service_request_duration_seconds_bucket:rate5m) >= 0
   - name: meridian
     rules:
       - alert: MeridianNodeDown
@@ -11,39 +57,6 @@ groups:
           summary: "Node {{ $labels.instance }} is not responding"
           description: "Start the node, or forget it if it will not return. See: meridian nodes"
           runbook: docs/operate/runbooks.md#a-region-is-lost
-      - alert: MeridianServingNothing
-        expr: max by (job) (meridian_profiles{tier="off"}) > 0
-        for: 1m
-        labels: {severity: critical}
-        annotations:
-          summary: "{{ $value }} profiles have no enabled endpoint with an address"
-          description: "Enable at least one endpoint. See: meridian status"
-          runbook: docs/reference/status-codes.md
-      - alert: MeridianServingBestEffort
-        expr: max by (job) (meridian_profiles{tier="degraded"}) > 0
-        for: 1m
-        labels: {severity: critical}
-        annotations:
-          summary: "{{ $value }} profiles return unhealthy endpoints, because no healthy one is enabled"
-          description: "Find the failing endpoints with: meridian health"
-          runbook: docs/operate/runbooks.md
-      - alert: MeridianServiceFailing
-        expr: max by (job, profile) (meridian_service_failing) > 0
-        labels: {severity: critical}
-        annotations:
-          summary: "The requests of {{ $labels.profile }} do not succeed"
-          description: "If a change preceded the outage, undo it. See: meridian status"
-          runbook: docs/operate/monitoring.md#failing-services
-      - alert: MeridianNoActiveLocation
-        expr: |
-          group by (job, profile) (meridian_active_location)
-          unless on (job, profile) meridian_active_location{location!=""} == 1
-        for: 1m
-        labels: {severity: critical}
-        annotations:
-          summary: "{{ $labels.profile }} has no active location"
-          description: "Restore contact between the locations, or activate one. See: meridian status"
-          runbook: docs/operate/runbooks.md#an-activepassive-service-has-lost-its-majority
       - alert: MeridianTargetDown
         expr: max by (job, target) (meridian_probe_target_up) == 0
         for: 2m
@@ -68,14 +81,6 @@ groups:
           summary: "The probe results of {{ $labels.instance }} are ignored, because its network seems to be down"
           description: "Check the network of this node: meridian health --matrix"
           runbook: docs/operate/runbooks.md#health-status-is-wrong
-      - alert: MeridianIsolated
-        expr: meridian_isolated == 1
-        for: 1m
-        labels: {severity: critical}
-        annotations:
-          summary: "{{ $labels.instance }} cannot reach most locations"
-          description: "If you know that those locations are down, disable them. See: meridian cluster"
-          runbook: docs/operate/runbooks.md#the-network-is-split
       - alert: MeridianMemberLost
         expr: max by (job) (meridian_cluster_members{state="dead"}) > 0
         for: 5m
@@ -124,22 +129,6 @@ groups:
           summary: "The parent zone or a name server does not match the configured delegation"
           description: "See the differences: meridian zone check"
           runbook: docs/start/delegate.md
-      - alert: MeridianDNSSECKeyMissing
-        expr: meridian_dnssec_key_missing == 1
-        for: 2m
-        labels: {severity: critical}
-        annotations:
-          summary: "{{ $labels.instance }} lacks a DNSSEC key of {{ $labels.zone }}"
-          description: "Check node.secretsKeyFile and the connection to the cluster. See: meridian status"
-          runbook: docs/dns/dnssec.md#a-key-is-lost
-      - alert: MeridianDNSSECParentMismatch
-        expr: max by (job, zone) (meridian_dnssec_ds_mismatch) == 1
-        for: 1m
-        labels: {severity: critical}
-        annotations:
-          summary: "Validating resolvers reject {{ $labels.zone }} because its DS record matches no key"
-          description: "Compare the DS records with the keys: meridian zone check"
-          runbook: docs/operate/runbooks.md#dnssec-validation-fails
       - alert: MeridianDNSSECNotValidated
         expr: max by (job, zone) (meridian_dnssec_ds_missing) == 1
         for: 4h
@@ -201,14 +190,15 @@ groups:
           summary: "The circuit breaker of backend {{ $labels.backend }} is open"
           description: "See the affected gateways and the cause: meridian backend show {{ $labels.backend }}"
           runbook: docs/operate/runbooks.md#a-backend-misbehaves
+      # The refusals of a drill reduce availability, but page nobody.
       - alert: MeridianRequestsFail
         expr: |
-          sum by (job) (rate(meridian_gateway_request_errors_total[5m]))
-            / (sum by (job) (rate(meridian_gateway_requests_total[5m])) > 1) > 0.05
+          sum by (job, profile) (rate(meridian_service_requests_total{result="failed"}[5m]))
+            / (sum by (job, profile) (profile_location:meridian_service_requests:rate5m) > 1) > 0.05
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value | humanizePercentage }} of requests are failing"
+          summary: "{{ $value | humanizePercentage }} of the requests of {{ $labels.profile }} are failing"
           description: "Find the failing backend: meridian backend list"
           runbook: docs/operate/runbooks.md#a-backend-misbehaves
       - alert: MeridianGatewayFull
@@ -250,7 +240,7 @@ groups:
         annotations:
           summary: "Requests are failing in {{ $labels.location }}, and are not being moved"
           description: "See the services and the reason: meridian steering"
-          runbook: docs/operate/monitoring.md#automatic-steering
+          runbook: docs/reference/status-codes.md#automatic-steering
       - alert: MeridianLocationAvoided
         expr: max by (job, location) (meridian_steering_problem{code="location_avoided", severity="warning"}) > 0
         for: 2m
@@ -258,7 +248,7 @@ groups:
         annotations:
           summary: "Automatic steering avoids {{ $labels.location }} because requests fail there"
           description: "See the services and whether it helps: meridian steering"
-          runbook: docs/operate/monitoring.md#automatic-steering
+          runbook: docs/reference/status-codes.md#automatic-steering
       - alert: MeridianNoRoom
         expr: max by (job, location) (meridian_steering_problem{code="no_room", severity="warning"}) > 0
         for: 2m
@@ -266,7 +256,7 @@ groups:
         annotations:
           summary: "{{ $labels.location }} is over capacity, and no other location has room"
           description: "Add capacity, or correct unitCapacity: meridian steering"
-          runbook: docs/operate/monitoring.md#automatic-steering
+          runbook: docs/reference/status-codes.md#automatic-steering
       - alert: MeridianNotificationsFail
         expr: |
           sum by (job) (increase(meridian_notifications_total{result="failed"}[30m])) > 0
@@ -292,4 +282,4 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its file descriptor limit"
           description: "Raise LimitNOFILE in the systemd unit, and look for clients that hold many connections open"
-          runbook: docs/operate/monitoring.md
+          runbook: docs/reference/status-codes.md#nodes

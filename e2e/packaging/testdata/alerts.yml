@@ -2,32 +2,6 @@
 rule_files: [../../../packaging/prometheus/meridian.rules.yml]
 evaluation_interval: 1m
 tests:
-  # One node of shop is cut off, but another has a majority.
-  - interval: 1m
-    input_series:
-      - series: 'meridian_active_location{job="meridian", instance="us", profile="pay", location="westus2"}'
-        values: 1 0x4
-      - series: 'meridian_active_location{job="meridian", instance="us", profile="new", location=""}'
-        values: 1x5
-      - series: 'meridian_active_location{job="meridian", instance="us", profile="shop", location="westus2"}'
-        values: 0x5
-      - series: 'meridian_active_location{job="meridian", instance="eu", profile="shop", location="westeurope"}'
-        values: 1x5
-    alert_rule_test:
-      - {eval_time: 0m, alertname: MeridianNoActiveLocation}
-      - eval_time: 3m
-        alertname: MeridianNoActiveLocation
-        exp_alerts:
-          - exp_labels: {severity: critical, job: meridian, profile: new}
-            exp_annotations:
-              summary: 'new has no active location'
-              description: 'Restore contact between the locations, or activate one. See: meridian status'
-              runbook: docs/operate/runbooks.md#an-activepassive-service-has-lost-its-majority
-          - exp_labels: {severity: critical, job: meridian, profile: pay}
-            exp_annotations:
-              summary: 'pay has no active location'
-              description: 'Restore contact between the locations, or activate one. See: meridian status'
-              runbook: docs/operate/runbooks.md#an-activepassive-service-has-lost-its-majority
   - interval: 1m
     input_series:
       - series: 'meridian_steering_problem{job="meridian", profile="pay", location="westeurope", code="requests_failing", severity="warning"}'
@@ -45,7 +19,7 @@ tests:
             exp_annotations:
               summary: 'Requests are failing in westeurope, and are not being moved'
               description: 'See the services and the reason: meridian steering'
-              runbook: docs/operate/monitoring.md#automatic-steering
+              runbook: docs/reference/status-codes.md#automatic-steering
   - interval: 1m
     input_series:
       - series: 'meridian_steering_problem{job="meridian", profile="pay", location="westeurope", code="location_avoided", severity="warning"}'
@@ -63,7 +37,7 @@ tests:
             exp_annotations:
               summary: 'Automatic steering avoids westeurope because requests fail there'
               description: 'See the services and whether it helps: meridian steering'
-              runbook: docs/operate/monitoring.md#automatic-steering
+              runbook: docs/reference/status-codes.md#automatic-steering
   - interval: 1m
     input_series:
       - series: 'meridian_steering_problem{job="meridian", profile="pay", location="westeurope", code="no_room", severity="warning"}'
@@ -81,13 +55,11 @@ tests:
             exp_annotations:
               summary: 'westeurope is over capacity, and no other location has room'
               description: 'Add capacity, or correct unitCapacity: meridian steering'
-              runbook: docs/operate/monitoring.md#automatic-steering
+              runbook: docs/reference/status-codes.md#automatic-steering
   - interval: 1m
     input_series:
       - {series: 'up{job="meridian", instance="eu-1:8053"}', values: '1 0x10'}
       - {series: 'up{job="other", instance="x"}', values: '0x10'}
-      - {series: 'meridian_profiles{job="meridian", instance="us-1:8053", tier="degraded"}', values: '0 0 2x10'}
-      - {series: 'meridian_profiles{job="meridian", instance="us-2:8053", tier="degraded"}', values: '0 0 2x10'}
       # One node reaches the first target, none the second.
       - {series: 'meridian_probe_target_up{job="meridian", instance="us-1:8053", target="shop/a"}', values: '0x10'}
       - {series: 'meridian_probe_target_up{job="meridian", instance="us-2:8053", target="shop/a"}', values: '1x10'}
@@ -102,15 +74,6 @@ tests:
               summary: 'Node eu-1:8053 is not responding'
               description: 'Start the node, or forget it if it will not return. See: meridian nodes'
               runbook: docs/operate/runbooks.md#a-region-is-lost
-      - {eval_time: 2m, alertname: MeridianServingBestEffort}
-      - eval_time: 3m
-        alertname: MeridianServingBestEffort
-        exp_alerts:
-          - exp_labels: {severity: critical, job: meridian}
-            exp_annotations:
-              summary: '2 profiles return unhealthy endpoints, because no healthy one is enabled'
-              description: 'Find the failing endpoints with: meridian health'
-              runbook: docs/operate/runbooks.md
       - eval_time: 3m
         alertname: MeridianTargetDown
         exp_alerts:
@@ -121,8 +84,12 @@ tests:
               runbook: docs/operate/runbooks.md#health-status-is-wrong
   - interval: 1m
     input_series: # 100 requests a second, of which 4 % fail, later 10 %
-      - {series: 'meridian_gateway_requests_total{job="meridian", instance="a", outcome="here"}', values: '0+6000x40'}
-      - {series: 'meridian_gateway_request_errors_total{job="meridian", instance="a", outcome="here"}', values: '0+240x20 5400+600x20'}
+      - {series: 'meridian_service_requests_total{job="meridian", profile="shop", result="ok"}', values: '0+5760x20 120600+5400x20'}
+      - {series: 'meridian_service_requests_total{job="meridian", profile="shop", result="failed"}', values: '0+240x20 5400+600x20'}
+      # Planned work pages nobody.
+      - {series: 'meridian_service_requests_total{job="meridian", profile="pay", result="failed"}', values: '0x40'}
+      - {series: 'meridian_service_requests_total{job="meridian", profile="pay", result="maintenance"}', values: '0+6000x40'}
+      - {series: 'meridian_service_requests_total{job="meridian", profile="pay", result="drill"}', values: '0+6000x40'}
       - {series: 'meridian_certificate_expiry_timestamp_seconds{job="meridian", instance="a", host="shop.test", source="acme"}', values: '500000x90'}
       - {series: 'meridian_certificate_expiry_timestamp_seconds{job="meridian", instance="a", host="new.test", source="acme"}', values: '5000000x90'}
       - {series: 'meridian_notifications_total{job="meridian", instance="a", result="done"}', values: '0x90'}
@@ -132,9 +99,9 @@ tests:
       - eval_time: 35m
         alertname: MeridianRequestsFail
         exp_alerts:
-          - exp_labels: {severity: critical, job: meridian}
+          - exp_labels: {severity: critical, job: meridian, profile: shop}
             exp_annotations:
-              summary: '10% of requests are failing'
+              summary: '10% of the requests of shop are failing'
               description: 'Find the failing backend: meridian backend list'
               runbook: docs/operate/runbooks.md#a-backend-misbehaves
       - {eval_time: 59m, alertname: MeridianCertificateExpires}
@@ -202,10 +169,6 @@ tests:
   # DNSSEC. eu-1 is healthy, apart from one short burst of limited queries.
   - interval: 1m
     input_series:
-      - {series: 'meridian_dnssec_key_missing{job="meridian", instance="us-1:8053", zone="gtm.test."}', values: '0 1x7'}
-      - {series: 'meridian_dnssec_key_missing{job="meridian", instance="eu-1:8053", zone="gtm.test."}', values: '0x7'}
-      - {series: 'meridian_dnssec_ds_mismatch{job="meridian", instance="us-1:8053", zone="gtm.test."}', values: '0 1x6'}
-      - {series: 'meridian_dnssec_ds_mismatch{job="meridian", instance="eu-1:8053", zone="ok.test."}', values: '0x6'}
       - {series: 'meridian_dnssec_ds_missing{job="meridian", instance="us-1:8053", zone="gtm.test."}', values: '0 1x245'}
       - {series: 'meridian_dnssec_ds_missing{job="meridian", instance="eu-1:8053", zone="ok.test."}', values: '0x245'}
       - {series: 'meridian_dnssec_rollover_stalled{job="meridian", instance="us-1:8053", zone="gtm.test."}', values: '0 1x65'}
@@ -213,24 +176,6 @@ tests:
       - {series: 'meridian_dns_signing_limited_total{job="meridian", instance="us-1:8053"}', values: '0+6000x20'}
       - {series: 'meridian_dns_signing_limited_total{job="meridian", instance="eu-1:8053"}', values: '0 6000x20'}
     alert_rule_test:
-      - {eval_time: 2m, alertname: MeridianDNSSECKeyMissing}
-      - eval_time: 4m
-        alertname: MeridianDNSSECKeyMissing
-        exp_alerts:
-          - exp_labels: {severity: critical, job: meridian, instance: 'us-1:8053', zone: gtm.test.}
-            exp_annotations:
-              summary: 'us-1:8053 lacks a DNSSEC key of gtm.test.'
-              description: 'Check node.secretsKeyFile and the connection to the cluster. See: meridian status'
-              runbook: docs/dns/dnssec.md#a-key-is-lost
-      - {eval_time: 1m, alertname: MeridianDNSSECParentMismatch}
-      - eval_time: 3m
-        alertname: MeridianDNSSECParentMismatch
-        exp_alerts:
-          - exp_labels: {severity: critical, job: meridian, zone: gtm.test.}
-            exp_annotations:
-              summary: 'Validating resolvers reject gtm.test. because its DS record matches no key'
-              description: 'Compare the DS records with the keys: meridian zone check'
-              runbook: docs/operate/runbooks.md#dnssec-validation-fails
       - {eval_time: 240m, alertname: MeridianDNSSECNotValidated}
       - eval_time: 242m
         alertname: MeridianDNSSECNotValidated

@@ -56,6 +56,7 @@ type Findings struct {
 	Own      []nodereport.OwnProblem // for nodereport.Report.Own
 	Critical []nodereport.OwnProblem // for nodereport.Report.Critical
 	Common   []api.Problem           // all problems that other nodes can detect too
+	All      []api.Problem
 
 	Complete Lists  // Own and Critical before they were shortened; empty unless Digest is set
 	Digest   string // for nodereport.Report.ProblemsDigest
@@ -113,7 +114,7 @@ func (t *Tracker) Findings() Findings {
 func (t *Tracker) update(now time.Time, all []api.Problem, acmeHosts []string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	var f Findings
+	f := Findings{All: all}
 	for _, p := range all {
 		if isLocal(&p, acmeHosts) {
 			if p.Severity != catalogue.Info {

@@ -37,7 +37,7 @@ func TestFindings(t *testing.T) {
 		critical("serving_nothing", "profile/a", ""),
 		{Severity: "critical", Code: "serving_nothing", Subject: "profile/b", FollowsFrom: "profile/a"},
 	}
-	want := Findings{Common: all[3:], Own: []nodereport.OwnProblem{
+	want := Findings{All: all, Common: all[3:], Own: []nodereport.OwnProblem{
 		{Severity: "critical", Code: "listener_missing", Subject: "listener/[::]:53", Text: strings.Repeat("é", 158) + " …"},
 		{Severity: "warning", Code: "certificate_expires", Subject: "certificate/cert.pem"},
 	}}

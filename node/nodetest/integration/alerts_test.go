@@ -29,7 +29,8 @@ func TestAlertedMetrics(t *testing.T) {
 			labels[m[1]] = append(strings.Split(m[2], ","), "job", "instance", "le")
 		}
 	}
-	named := regexp.MustCompile(`\b((?:meridian|process)_[a-z_]+)(?:\{([^}]*)\})?`)
+	// In the name of a recording rule, a colon comes first.
+	named := regexp.MustCompile(`[^:\w]((?:meridian|process)_[a-z_]+)(?:\{([^}]*)\})?`)
 	label := regexp.MustCompile(`(\w+)\s*[=!]`)
 	for file, least := range map[string]int{
 		"../../../packaging/prometheus/meridian.rules.yml": 20,

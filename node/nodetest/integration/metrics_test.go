@@ -2,12 +2,9 @@ package integration
 
 import (
 	"fmt"
-	"regexp"
-	"strconv"
 	"strings"
 	"testing"
 
-	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil/promlint"
 )
 
@@ -16,19 +13,9 @@ import (
 func TestMetricNames(t *testing.T) {
 	t.Parallel()
 	c := startRegions(t, ownGateways, withGateways(threeRegions())[:1])
-	descs := make(chan *prometheus.Desc)
-	go func() {
-		c.list[0].Base.Registry.Describe(descs)
-		close(descs)
-	}()
-	count, parts := 0, regexp.MustCompile(`fqName: ("(?:[^"\\]|\\.)*"), help: ("(?:[^"\\]|\\.)*")`)
-	for d := range descs {
-		m := parts.FindStringSubmatch(d.String())
-		if m == nil {
-			t.Errorf("got a description %s", d)
-			continue
-		}
-		name, help := must[string](t)(strconv.Unquote(m[1])), must[string](t)(strconv.Unquote(m[2]))
+	count := 0
+	for name, d := range describe(t, c.list[0].Base.Registry) {
+		help := d.help
 		if strings.HasPrefix(name, "go_") || strings.HasPrefix(name, "process_") {
 			continue
 		}

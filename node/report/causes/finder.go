@@ -46,6 +46,16 @@ func New(o Options) *Finder { return &Finder{opts: o} }
 // LacksMajority reports whether this node is out of contact with at least half of the locations.
 func (f *Finder) LacksMajority() bool { return lacksMajority(f.opts.Nodes()) }
 
+// LostLocations returns the locations that have failed as a whole.
+func (f *Finder) LostLocations(l *snapshot.Live) (out []routing.LocationName) {
+	for at, lost := range findFailures(l, f.opts.Nodes(), nil).lost {
+		if lost {
+			out = append(out, at)
+		}
+	}
+	return out
+}
+
 // Failure describes a target that is down.
 type Failure struct {
 	Cause   string    // its ID

@@ -88,7 +88,7 @@ func (g *grouping) causeOf(p *api.Problem) string {
 	case "certificate":
 		return api.CauseID(api.CauseCertificate, name)
 	case "profile":
-		if p.Severity == catalogue.Critical && p.Code != catalogue.SwitchedOff {
+		if p.Severity == catalogue.Critical {
 			return g.profileCause(name, "")
 		}
 	case "profileLocation":

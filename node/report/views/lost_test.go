@@ -39,7 +39,7 @@ func TestLocationLost(t *testing.T) {
 			"both", "",
 			[]healthprobe.TargetID{"@westus2/w1/192.0.2.10", "@westus2/w2/192.0.2.11"},
 			nil,
-			map[string]string{"@westus2/w1/192.0.2.10 is down": "warning", "@westus2/w2/192.0.2.11 is down": "warning", lost: "warning"},
+			map[string]string{"@westus2/w1/192.0.2.10 is down": "warning", "@westus2/w2/192.0.2.11 is down": "warning", lost: "critical"},
 		},
 		{
 			"switched off", ", disableGateway: true",

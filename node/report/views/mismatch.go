@@ -139,8 +139,8 @@ func (l liveView) describeOverride(h *intent.Held) string {
 }
 
 // disabledProblems reports what operators have disabled. That is usually just
-// information that explains where clients are sent. It is critical for the service's
-// own profile, and a warning for another profile that clients have queried.
+// information that explains where clients are sent. It is a warning for the service's
+// own profile, and for another profile that clients have queried.
 func (l liveView) disabledProblems(asked func(profile string) bool) []api.Problem {
 	var out []api.Problem
 	service := intent.Target{Object: intent.ProfileObject(l.Service.Name), Property: intent.ProfileStatus}
@@ -162,10 +162,7 @@ func (l liveView) disabledProblems(asked func(profile string) bool) []api.Proble
 		severity, effect := catalogue.Info, ""
 		if t.Property == intent.ProfileStatus {
 			effect = ", so its DNS name does not resolve"
-			switch {
-			case t == service:
-				severity = catalogue.Critical
-			case asked(name):
+			if t == service || asked(name) {
 				severity = catalogue.Warning
 			}
 		}

@@ -15,6 +15,7 @@ import (
 	"meridian/node/base/members/nodereport"
 	"meridian/node/base/problems"
 	"meridian/node/state/snapshot"
+	"meridian/routing"
 )
 
 // outage describes a pool or backend that serves no requests at some gateways, because
@@ -28,6 +29,7 @@ type outage struct {
 	unresponsive  bool // at least one member is unresponsive
 	poolMember    bool // the backend is a member of a pool
 	intentional   bool // operators have disabled every member
+	inService     bool // clients are expected at one of the affected gateways
 }
 
 // unavailableBackends holds the backends that serve no requests at one gateway, by name
@@ -44,7 +46,7 @@ func (vw *Views) outages(ctx context.Context, l *snapshot.Live) []api.Problem {
 		return nil // there is no plan, which is reported separately
 	}
 	now := time.Now()
-	out := outages(l.Service, all, vw.o.Gateways.Unresponsive(now), now)
+	out := outages(l.Service, all, vw.o.Gateways.Unresponsive(now), liveView{l}.expectedToServe, now)
 	return slices.Concat(out, openBreakers(all, out), vw.o.Gateways.OutlierProblems(now))
 }
 
@@ -89,7 +91,10 @@ func blockedBackends(all api.Breakers) map[string]map[string]*api.OpenBreaker {
 	return shut
 }
 
-func outages(s *configs.Service, all api.Breakers, unresponsive map[string]map[string]nodereport.Unreachable, now time.Time) (out []api.Problem) {
+func outages(
+	s *configs.Service, all api.Breakers, unresponsive map[string]map[string]nodereport.Unreachable,
+	expectedToServe func(routing.LocationName) bool, now time.Time,
+) (out []api.Problem) {
 	shut := blockedBackends(all)
 	type place struct{ gateway, member string }
 	reported := map[place]bool{} // members of the outages that are already reported
@@ -98,6 +103,7 @@ func outages(s *configs.Service, all api.Breakers, unresponsive map[string]map[s
 			if o.poolMember && reported[place{g.Node, o.members[0]}] || !o.addGateway(g, unavailableBackends{shut[g.Node], unresponsive[g.Node]}, now) {
 				continue
 			}
+			o.inService = o.inService || expectedToServe(routing.LocationName(g.Location))
 			for _, name := range o.members {
 				reported[place{g.Node, name}] = true
 			}
@@ -194,7 +200,7 @@ func (o *outage) problem() api.Problem {
 	if o.poolMember {
 		p.Text += "; it has no circuit breaker, so its pools keep sending requests to it unless it fails a probe"
 	}
-	if o.intentional || o.poolMember {
+	if o.intentional || o.poolMember || !o.inService {
 		p.Severity = catalogue.Warning
 	}
 	return p

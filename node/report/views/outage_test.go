@@ -14,7 +14,10 @@ import (
 	"meridian/node/base/members/nodereport"
 	"meridian/node/serve/inspection"
 	"meridian/node/state/snapshot"
+	"meridian/routing"
 )
+
+func everywhere(routing.LocationName) bool { return true }
 
 // TestOutages checks that a pool is reported, with place, time and cause, wherever all its members
 // are unavailable.
@@ -64,13 +67,13 @@ func TestOutages(t *testing.T) {
 				all.Breakers = append(all.Breakers, b)
 			}
 		}
-		if diff := cmp.Diff(c.want, outages(service, all, nil, late)); diff != "" {
+		if diff := cmp.Diff(c.want, outages(service, all, nil, everywhere, late)); diff != "" {
 			t.Errorf("%s: -want +got:\n%s", c.name, diff)
 		}
 	}
 	unresponsive := opened("lone", early)
 	unresponsive.Node, unresponsive.AgeSeconds = "one", members.ContactTime.Seconds()
-	if got := outages(service, api.Breakers{Nodes: []api.BreakerNews{{Node: "one"}}, Breakers: []api.OpenBreaker{unresponsive}}, nil, late); got != nil {
+	if got := outages(service, api.Breakers{Nodes: []api.BreakerNews{{Node: "one"}}, Breakers: []api.OpenBreaker{unresponsive}}, nil, everywhere, late); got != nil {
 		t.Errorf("of a gateway that cannot be reached: got %+v, want nothing", got)
 	}
 }
@@ -141,7 +144,7 @@ func TestUnresponsiveBackends(t *testing.T) {
 			all.Breakers = append(all.Breakers, b)
 		}
 		h := members.Report{Unresponsive: c.unresponsive, LastSeen: now}
-		got := outages(service, all, map[string]map[string]nodereport.Unreachable{"one": inspection.UnresponsiveIn(&h, now)}, now)
+		got := outages(service, all, map[string]map[string]nodereport.Unreachable{"one": inspection.UnresponsiveIn(&h, now)}, everywhere, now)
 		if diff := cmp.Diff(c.want, got); diff != "" {
 			t.Errorf("%s: -want +got:\n%s", c.name, diff)
 		}

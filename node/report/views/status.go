@@ -97,7 +97,8 @@ func (vw *Views) collectProblems(ctx context.Context, l *snapshot.Live) []api.Pr
 		vw.clusterProblems(l), liveView{l}.diversions(), liveView{l}.boundaryProblems(), vw.proberProblems(l),
 		vw.o.Problems.All(), vw.outages(ctx, l), vw.o.FindProblems(l),
 	)
-	out = liveView{l}.withMaintenance(append(liveView{l}.failingServices(out), out...))
+	out = slices.Concat(liveView{l}.failingServices(out), out, vw.lostWithoutGateways(l, out))
+	vw.lowerPlanned(l, out)
 	vw.nameChanges(ctx, l, out)
 	vw.linkCauses(l, out)
 	sortByUrgency(out)
@@ -362,6 +363,26 @@ func (l liveView) lost() (out []routing.LocationName) {
 		}
 	}
 	return out
+}
+
+// lostWithoutGateways reports the lost locations whose clients connect directly to the endpoints.
+func (vw *Views) lostWithoutGateways(l *snapshot.Live, reported []api.Problem) (out []api.Problem) {
+	failing := map[routing.LocationName]bool{}
+	for i := range reported {
+		if p := &reported[i]; p.Code == catalogue.TargetDown && p.Severity != catalogue.Info { // not because of a drill
+			at := l.LocationOf(l.Index.Monitor[healthprobe.TargetID(strings.TrimPrefix(p.Subject, "target/"))])
+			failing[at] = len(l.Index.Gateways[at]) == 0
+		}
+	}
+	if len(failing) == 0 {
+		return nil
+	}
+	for _, name := range vw.o.Causes.LostLocations(l) {
+		if failing[name] {
+			out = append(out, api.NewProblem(catalogue.LocationLost, "location/"+string(name), "the servers of %s are down", name))
+		}
+	}
+	return sorted(out)
 }
 
 // mirrorsService reports whether a profile is the generated name of a location or node

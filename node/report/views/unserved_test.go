@@ -76,7 +76,7 @@ profiles:
   - {name: shop, trafficRoutingMethod: Priority, endpoints: [{name: a, target: 192.0.2.1}]}
   - {name: old, trafficRoutingMethod: Priority, endpoints: [{name: a, target: 192.0.2.1}]}
 `, nil)
-	if got := (liveView{l}).disabledProblems(nil); len(got) != 1 || got[0].Severity != "critical" || !strings.Contains(got[0].Text, "disabled in the plan, so its DNS name") {
+	if got := (liveView{l}).disabledProblems(nil); len(got) != 1 || got[0].Severity != "warning" || !strings.Contains(got[0].Text, "disabled in the plan, so its DNS name") {
 		t.Errorf("disabled by the plan: got %+v", got)
 	}
 	for _, name := range []string{"contoso", "shop", "old"} {
@@ -95,7 +95,7 @@ profiles:
 			}
 		}
 	}
-	if diff := cmp.Diff(map[string]string{"profile/contoso": "critical", "profile/shop": "warning", "profile/old": "info"}, got); diff != "" {
+	if diff := cmp.Diff(map[string]string{"profile/contoso": "warning", "profile/shop": "warning", "profile/old": "info"}, got); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)
 	}
 }

@@ -150,7 +150,8 @@ serviceMonitor:
   enabled: false
   # Secret whose entry `token` holds an admin API token with the viewer role.
   tokenSecret: ""
-  interval: 30s
+  # A longer interval delays the alert for a lost region.
+  interval: 5s
   labels: {}
   # By default, the certificate must be valid for the admin Service (NAME.NAMESPACE.svc),
   # and is verified with the entry ca.crt of admin.tlsSecret. ACME issuers do not supply that

@@ -26,4 +26,6 @@ spec:
           secret: {name: {{ quote .Values.admin.tlsSecret }}, key: ca.crt}
         {{- end }}
     {{- end }}
+      # The operator sets this label to the port's name, which would replace Meridian's own label.
+      relabelings: [{action: labeldrop, regex: endpoint}]
 {{- end }}
