@@ -59,7 +59,7 @@ func TestMonitoring(t *testing.T) {
 	for _, r := range c.Regions {
 		hosttest.Write(t, r.Dir, "node.yaml", strings.NewReplacer(
 			"admin: {", fmt.Sprintf(`admin: {metricsListen: "%s:9153", `, r.Address),
-			"gateway: {", "gateway: {limits: {maxConnections: 64}, ",
+			"gateway: {", "gateway: {limits: {maxRelays: 16}, ",
 		).Replace(c.NodeFile(r)))
 	}
 	c.Start(t)
@@ -93,11 +93,16 @@ func TestMonitoring(t *testing.T) {
 	clients.run(2*time.Second, 2, c.Regions...)
 	compare("a bad deploy")
 
+	// The backend stops responding, and a disabled region gets more requests than it may relay.
+	c.Regions[0].MustSetDisabled(t, c.Regions[1].ID, true)
 	hanging.Store(true)
-	clients.run(3*time.Second, 56, c.Regions[0])
+	clients.run(3*time.Second, 20, c.Regions...)
 	hanging.Store(false)
 	clients.run(2*time.Second, 2, c.Regions...)
 	compare("an overload")
+	if clients.seen["503 relay_overload"] == 0 || clients.seen["no response"] == 0 {
+		t.Errorf("got %v, want refusals and timeouts", clients.seen)
+	}
 
 	c.Regions[2].Kill()
 	p.await(t, `count(ALERTS{code="location_lost", location="japaneast", severity="critical", alertstate="firing"})`, 1, 0)

@@ -82,8 +82,7 @@ function causeItem(cause, page, service) {
   const related = service ? [] : problems.filter((p) => p.text !== summary);
   const stayed = service ? [] : services.filter((s) => !["moved", "sameLocation", "standby"].includes(s.effect));
   const effect = service ? effects[services.find((s) => s.profile === service)?.effect] : cause.effect;
-  // The API rates a lost location as a warning, because other locations serve its clients.
-  const label = kind === "location" && severity === "warning" ? badge("bad", "outage") : badge(severityKinds[severity], severity);
+  const label = badge(severityKinds[severity], severity);
   const lead = kind === "profile" || !failure ? summary : capitalize(summary);
   return h("li", null,
     h("div", null, label, " ",

@@ -427,7 +427,7 @@ func (s *browserTab) checkDeadRegion(t *testing.T, dead *harness.Region) {
 	t.Helper()
 	s.shows(t, "#headline.bad", "problem")
 	s.shows(t, "#problems", "related problem") // such as its unreachable node
-	s.shows(t, "#problems .state.bad", "outage")
+	s.shows(t, "#problems .state.bad", "critical")
 	s.waitForLabel(t, dead.Display, "down")
 	s.waitForLabel(t, "West Europe", "healthy")
 	s.screenshots(t, "gateways-incident")

@@ -195,7 +195,9 @@ func (c *servicesCluster) checkCauses(t *testing.T, want []string) {
 	})
 	out, _ := hosttest.Attempt(t, "meridian", "status", "--server", c.Regions[0].Server()) // it exits 1
 	lines := strings.Split(strings.TrimSpace(out), "\n")
-	causes := slices.DeleteFunc(slices.Clone(lines), func(line string) bool { return !strings.HasPrefix(line, "warning:") })
+	causes := slices.DeleteFunc(slices.Clone(lines), func(line string) bool {
+		return !strings.HasPrefix(line, "warning:") && !strings.HasPrefix(line, "critical: Japan East")
+	})
 	if t.Log(out); len(lines) > 30 || !has(causes) {
 		t.Errorf("got %d lines of status, want at most 30, with the causes %q", len(lines), want)
 	}

@@ -3,27 +3,47 @@ package views
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"meridian/admin/api"
+	"meridian/cluster"
 	"meridian/healthprobe"
 	"meridian/internal/catalogue"
+	"meridian/node/base/members"
 	"meridian/node/state/snapshot"
 	"meridian/routing"
 )
 
+// restartTime is how long the gateway of a node that has just come up may take to pass its probes.
+const restartTime = 20 * time.Second
+
 // lowerPlanned keeps planned work from paging anyone: a problem is not critical if it concerns only
 // locations that are not expected to serve. If that leaves clients without a working location, the
-// problem of their service is critical.
-func (vw *Views) lowerPlanned(l *snapshot.Live, problems []api.Problem) {
+// problem of their service is critical. arrived is the result of arrivalTimes.
+func (vw *Views) lowerPlanned(l *snapshot.Live, problems []api.Problem, arrived map[routing.LocationName]time.Time) {
 	for i := range problems {
 		p := &problems[i]
 		if p.Severity != catalogue.Critical {
 			continue
 		}
-		if at := vw.locationsOf(l, p); len(at) > 0 && !slices.ContainsFunc(at, liveView{l}.expectedToServe) {
+		at := vw.locationsOf(l, p)
+		planned := len(at) > 0 && !slices.ContainsFunc(at, liveView{l}.expectedToServe)
+		restarting := p.Code == catalogue.LocationLost && time.Since(arrived[at[0]]) < restartTime
+		if planned || restarting {
 			p.Severity = catalogue.Warning
 		}
 	}
+}
+
+// arrivalTimes returns, for each location, when the latest of its nodes that are in contact came up.
+func (vw *Views) arrivalTimes() map[routing.LocationName]time.Time {
+	out, gossip := map[routing.LocationName]time.Time{vw.here(): vw.o.Started}, vw.o.Peers.Gossip()
+	for r := range members.InContact(vw.o.Peers, time.Now()) {
+		if m := gossip[r.ID]; m.State == cluster.Alive && m.Since.After(out[r.Place]) {
+			out[r.Place] = m.Since
+		}
+	}
+	return out
 }
 
 // locationsOf returns the locations that a problem is confined to, or nil if it is not confined.

@@ -15,6 +15,18 @@ import (
 	"meridian/routing"
 )
 
+// TestRestartIsNotALoss checks that a gateway is given time to pass its probes.
+func TestRestartIsNotALoss(t *testing.T) {
+	l := servingDocument(t, `locations: [{name: West US 2, primary: true, gateways: [{name: w1, addresses: [192.0.2.10]}]}]`, nil)
+	for age, want := range map[time.Duration]string{0: catalogue.Warning, restartTime: catalogue.Critical} {
+		problems := []api.Problem{api.NewProblem(catalogue.LocationLost, "location/westus2", "")}
+		(&Views{}).lowerPlanned(l, problems, map[routing.LocationName]time.Time{"westus2": time.Now().Add(-age)})
+		if problems[0].Severity != want {
+			t.Errorf("%v after the start: got %s, want %s", age, problems[0].Severity, want)
+		}
+	}
+}
+
 // TestPlannedWorkIsNotCritical checks the severity of problems in locations that are taken out of service.
 func TestPlannedWorkIsNotCritical(t *testing.T) {
 	l := servingDocument(t, `
@@ -35,7 +47,7 @@ locations:
 			api.NewProblem(catalogue.BackendServiceUnusable, "backend/lone", ""),
 			api.NewProblem(catalogue.DNSSECKeyMissing, "zone/gtm.test", ""), // its name server still answers
 		}
-		(&Views{o: Options{Self: intent.Node{Location: location}}}).lowerPlanned(l, problems)
+		(&Views{o: Options{Self: intent.Node{Location: location}}}).lowerPlanned(l, problems, nil)
 		if problems[0].Severity != want || problems[1].Severity != want || problems[2].Severity != catalogue.Critical {
 			t.Errorf("%s: got %+v, want %s twice and then critical", location, problems, want)
 		}

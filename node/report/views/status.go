@@ -98,7 +98,7 @@ func (vw *Views) collectProblems(ctx context.Context, l *snapshot.Live) []api.Pr
 		vw.o.Problems.All(), vw.outages(ctx, l), vw.o.FindProblems(l),
 	)
 	out = slices.Concat(liveView{l}.failingServices(out), out, vw.lostWithoutGateways(l, out))
-	vw.lowerPlanned(l, out)
+	vw.lowerPlanned(l, out, vw.arrivalTimes())
 	vw.nameChanges(ctx, l, out)
 	vw.linkCauses(l, out)
 	sortByUrgency(out)
