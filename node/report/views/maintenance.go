@@ -33,14 +33,10 @@ func (l liveView) withMaintenance(list []api.Problem) []api.Problem {
 // profileOfSubject returns the profile that the subject of a problem belongs to, or "". The checks of a
 // gateway belong to none, because all services depend on them.
 func (l liveView) profileOfSubject(subject string) routing.ProfileName {
-	switch kind, name, _ := strings.Cut(subject, "/"); kind {
-	case "profile", "profileLocation", "endpoint":
-		profile, _, _ := strings.Cut(name, "/")
-		return routing.ProfileName(profile)
-	case "target":
-		if m := l.Index.Monitor[healthprobe.TargetID(name)]; m != nil && m.Gateway == "" {
-			return m.Profile
-		}
+	target, isTarget := strings.CutPrefix(subject, "target/")
+	if m := l.Index.Monitor[healthprobe.TargetID(target)]; isTarget && m != nil && m.Gateway == "" {
+		return m.Profile
 	}
-	return ""
+	profile, _ := profileAndLocation(subject)
+	return routing.ProfileName(profile)
 }

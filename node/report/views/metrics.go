@@ -31,7 +31,7 @@ func (vw *Views) ProblemMetrics() prometheus.Collector {
 // profileAndLocation returns the profile and the location that the subject of a problem names.
 func profileAndLocation(subject string) (profile, location string) {
 	switch kind, name, _ := strings.Cut(subject, "/"); kind {
-	case "profile":
+	case "profile", "endpoint":
 		profile, _, _ = strings.Cut(name, "/")
 	case "location":
 		location, _, _ = strings.Cut(name, "/")

@@ -97,7 +97,8 @@ func (vw *Views) collectProblems(ctx context.Context, l *snapshot.Live) []api.Pr
 		vw.clusterProblems(l), liveView{l}.diversions(), liveView{l}.boundaryProblems(), vw.proberProblems(l),
 		vw.o.Problems.All(), vw.outages(ctx, l), vw.o.FindProblems(l),
 	)
-	out = slices.Concat(liveView{l}.failingServices(out), out, vw.lostWithoutGateways(l, out))
+	out = liveView{l}.withMaintenance(append(liveView{l}.failingServices(out), out...))
+	out = append(out, vw.lostWithoutGateways(l, out)...)
 	vw.lowerPlanned(l, out, vw.arrivalTimes())
 	vw.nameChanges(ctx, l, out)
 	vw.linkCauses(l, out)
