@@ -52,8 +52,9 @@ func TestServiceSeries(t *testing.T) {
 
 func TestLatencyBoundsAreExact(t *testing.T) {
 	s := New()
-	for _, ms := range []time.Duration{100, 250, 300, 500} {
-		for _, d := range []time.Duration{ms * time.Millisecond, ms*time.Millisecond + 1} {
+	for _, ms := range []int{100, 250, 300, 500} {
+		bound := time.Duration(ms) * time.Millisecond
+		for _, d := range []time.Duration{bound, bound + 1} {
 			s.Profile("shop").CountResponse(&Request{Status: 200, Result: outlier.Succeeded, Took: d}, "")
 		}
 	}
