@@ -9,14 +9,17 @@ import (
 	"meridian/routing"
 )
 
-// withMaintenance adds the services that are in maintenance to a list of problems, and makes their
-// other problems informational.
+// withMaintenance adds the services that are in maintenance to a list of problems, and makes the other
+// problems of those services and their backends informational.
 func (l liveView) withMaintenance(list []api.Problem) []api.Problem {
 	if !l.HasMaintenance() {
 		return list
 	}
+	idle := l.BackendsInMaintenance()
 	for i, p := range list {
-		if id, known := l.Structure.ProfileID(l.profileOfSubject(p.Subject)); known && l.MaintenanceOf(id) != nil {
+		kind, name, _ := strings.Cut(p.Subject, "/")
+		isIdle := (kind == "backend" || kind == "pool") && idle[strings.ToLower(name)]
+		if id, known := l.Structure.ProfileID(l.profileOfSubject(p.Subject)); isIdle || known && l.MaintenanceOf(id) != nil {
 			list[i] = p.As(catalogue.Info)
 		}
 	}
