@@ -104,7 +104,7 @@ func (x *exchange) summary(now time.Time) stats.Request {
 	r := stats.Request{
 		Outcome: x.outcome, Reason: string(x.reason), Status: x.effectiveStatus(), Took: now.Sub(x.start),
 		Location: x.g.opts.Location, FromPeer: x.arrival.Relayed, Tunnel: x.w.tunnel,
-		Received: x.body.size() + x.tunneled, Sent: x.w.sent, Planned: x.reason == ReasonMaintenance,
+		Received: x.body.size() + x.tunneled, Sent: x.w.sent,
 	}
 	switch x.outcome {
 	case stats.OutcomeHere, stats.OutcomeRelayedIn:
@@ -112,7 +112,7 @@ func (x *exchange) summary(now time.Time) stats.Request {
 	case stats.OutcomeRelayed:
 		r.Location = string(x.route.Location)
 	}
-	if !r.Tunnel && !r.Planned {
+	if !r.Tunnel && x.reason != ReasonMaintenance {
 		r.Aborted = (x.interrupted || x.w.failed) && x.clientGone()
 		r.Failed = !r.Aborted && (x.interrupted || r.Status >= http.StatusInternalServerError && x.outcome.IsTraffic())
 	}
@@ -127,7 +127,7 @@ func (x *exchange) classify(r *stats.Request) outlier.Result {
 	switch {
 	case result == outlier.Ignored, x.reason == ReasonSlowBody, x.reason == ReasonSlowClient, x.reason == ReasonBadBody:
 		return outlier.Ignored // the client is to blame
-	case r.Planned:
+	case x.reason == ReasonMaintenance:
 		return outlier.Ignored
 	case x.reason == ReasonLargeBody && r.Failed:
 		return outlier.Ignored // the response had begun

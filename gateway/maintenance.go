@@ -3,6 +3,8 @@ package gateway
 import (
 	"net/http"
 	"time"
+
+	"meridian/gateway/stats"
 )
 
 // defaultMaintenancePage does not include the reason of the override, which is meant for operators.
@@ -18,7 +20,7 @@ const defaultMaintenancePage = `<!doctype html>
 // maxMaintenanceWait limits Retry-After, because maintenance often ends early.
 const maxMaintenanceWait = 5 * time.Minute
 
-// sendMaintenancePage refuses a request for a service that is in maintenance.
+// sendMaintenancePage responds to a request for a service that is in maintenance.
 func (x *exchange) sendMaintenancePage() {
 	page := x.route.Page
 	if len(page) == 0 {
@@ -28,7 +30,6 @@ func (x *exchange) sendMaintenancePage() {
 		page = nil // it would become the status message
 	}
 	x.startRefusal(ReasonMaintenance, min(max(x.route.Until.Sub(x.start), time.Second), maxMaintenanceWait))
-	// An operator's token cannot change the service, so it must not run scripts on the service's origin.
-	x.w.Header().Set("Content-Security-Policy", "sandbox")
+	x.outcome = stats.OutcomeHere // the page is the intended response, also in the counts of a drill
 	x.w.send(http.StatusServiceUnavailable, page, "text/html; charset=utf-8")
 }

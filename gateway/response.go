@@ -37,6 +37,9 @@ func (w *responseWriter) WriteHeader(status int) {
 		w.x.addRequestID(w.Header())
 	}
 	w.x.rules.EditResponse(status, w.Header())
+	if w.x.reason == ReasonMaintenance { // an operator may set the page, but not run scripts on the service's origin
+		w.Header().Add("Content-Security-Policy", "sandbox")
+	}
 	if w.shouldCloseConn() {
 		w.Header()["Connection"] = []string{"close"} // over HTTP/2, net/http turns this into GOAWAY
 	}

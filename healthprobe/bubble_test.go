@@ -63,6 +63,9 @@ func (f *fakeNet) Probe(ctx context.Context, t Target) Result {
 	f.mu.Lock()
 	f.busy[t.ID]--
 	f.mu.Unlock()
+	if mood == "maintenance" {
+		return Result{At: at, Reason: ReasonOK, Answered: true, maintenance: true}
+	}
 	return Result{At: at, Reason: mood, Answered: mood == ReasonOK || mood.Answered(), Phases: Phases{Total: time.Since(at)}}
 }
 

@@ -182,6 +182,7 @@ func (x *exchange) result() Result {
 	}
 	if x.response != nil {
 		r.Status, r.Leaving, r.unhealthy = x.response.StatusCode, x.says("leaving"), x.unhealthyServices()
+		r.maintenance = x.inMaintenance()
 		r.Load = x.loadHeader()
 	}
 	if x.tls != nil && len(x.tls.PeerCertificates) > 0 {

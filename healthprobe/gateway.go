@@ -12,14 +12,32 @@ func (x *exchange) judgeGateway() bool {
 		x.reason, x.detail = ReasonUnreachable, fmt.Sprintf("the address is served by its backup in %.64s", x.backup())
 	case x.says("disabled"):
 		x.reason, x.detail = ReasonOK, fmt.Sprintf("the gateway is healthy, and returns status %d because it is disabled", x.response.StatusCode)
-	case x.target.Check.Gateway && x.response.Header.Get("Meridian-Reason") == "maintenance":
-		x.reason, x.detail = ReasonOK, "the gateway is healthy, and the service is in maintenance"
+	case x.inMaintenance():
+		x.reason, x.detail = ReasonOK, "the service is in maintenance"
 	case x.target.Check.Gateway && x.response.Header.Get("Meridian-Balancer") == "serving":
 		x.reason, x.detail = ReasonOK, fmt.Sprintf("status %d, but other gateways behind the load balancer are in service", x.response.StatusCode)
 	default:
 		return false
 	}
 	return true
+}
+
+// inMaintenance reports whether a Meridian gateway has responded in place of a service in maintenance.
+func (x *exchange) inMaintenance() bool {
+	return x.target.Check.Gateway && x.response.Header.Get("Meridian-Reason") == "maintenance"
+}
+
+// keepDown turns the page of a service in maintenance into a failure if the target was down before. The
+// page says nothing about the service, so it must not change the health status in either direction.
+func (m *Monitor) keepDown(w *watch, r *Result) {
+	if !r.maintenance {
+		return
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if w.tracker.votesDown() {
+		r.Reason, r.Detail = ReasonStatus, "the service was down when its maintenance began"
+	}
 }
 
 // gatewayCause returns a suffix that explains the error status of a Meridian gateway, or "".

@@ -379,3 +379,16 @@ func TestPace(t *testing.T) {
 		t.Errorf("after a quiet second: got a pause of %v, want none", got)
 	}
 }
+
+func TestMaintenanceKeepsHealth(t *testing.T) {
+	run(t, Options{}, tcpCheck(10*time.Second, time.Second, 0), 2, func(b *bubble) {
+		pass(time.Minute)
+		b.set(ReasonRefused, target(1))
+		pass(time.Minute)
+		b.set("maintenance", target(0), target(1))
+		pass(time.Hour)
+		if got := b.health(target(0)) + " " + b.health(target(1)); got != "up down" {
+			t.Errorf("got %s, want up down", got)
+		}
+	})
+}

@@ -40,15 +40,16 @@ func (d *Denial) Unwrap() error { return d.Err }
 
 // Result is the outcome of one probe of one target.
 type Result struct {
-	At       time.Time // when the probe began
-	Phases   Phases
-	Addr     netip.Addr // the address the outcome is from; zero when none was tried
-	Status   int        // HTTP status; 0 without one
-	Reason   Reason
-	Detail   string // the cause in detail: "status 503", "certificate expired 2024-05-01"
-	Answered bool   // the target's side sent a packet
-	Leaving  bool   // the target is one of our gateways that is being stopped
-	Load     string // the header Meridian-Load, for ParseLoad
+	At          time.Time // when the probe began
+	Phases      Phases
+	Addr        netip.Addr // the address the outcome is from; zero when none was tried
+	Status      int        // HTTP status; 0 without one
+	Reason      Reason
+	Detail      string // the cause in detail: "status 503", "certificate expired 2024-05-01"
+	Answered    bool   // the target's side sent a packet
+	Leaving     bool   // the target is one of our gateways that is being stopped
+	maintenance bool   // a gateway has responded with the page of a service in maintenance
+	Load        string // the header Meridian-Load, for ParseLoad
 
 	// Unavailable names a secret or a permission that this node lacks for one of the checks. For the main
 	// check, the reason is then ReasonLocal. An additional check is left out.

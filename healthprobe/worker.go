@@ -150,6 +150,7 @@ func (m *Monitor) attempt(ctx context.Context, w *watch) attempt {
 		return a
 	}
 	a.Result = m.requireFeatures(w, m.endDisputedOutage(w, m.probe(ctx, w.target)))
+	m.keepDown(w, &a.Result)
 	if a.Reason == ReasonNoRoute && m.vantage.routeWithdrawn(w) {
 		a.Reason = ReasonUnreachable
 	}

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"meridian/admin/api"
 	"meridian/e2e/harness"
@@ -22,7 +21,7 @@ import (
 const maintenanceDocument = `
   - {name: direct, trafficRoutingMethod: Priority, endpoints: [{name: a, target: 192.0.2.1, alwaysServe: Enabled}]}
 backends: [{name: app, url: %q, probe: {path: /health, interval: 1s, timeout: 1s, failures: 1}}]
-apis: [{name: site, backend: app}]
+apis: [{name: site, backend: app, responseHeaders: {set: {Content-Security-Policy: "frame-ancestors 'none'"}}}]
 `
 
 // TestMaintenance stops the only application during its maintenance, and lets the maintenance expire.
@@ -79,6 +78,20 @@ func TestMaintenance(t *testing.T) {
 		got := problemsAboveInfo(t, c.Regions[0])
 		return slices.Contains(got, catalogue.ServiceFailing), fmt.Sprint(got)
 	})
+
+	// Maintenance silences the alerts for a backend that has already failed, but does not make it healthy.
+	if err := start("contoso", api.Maintenance{For: "1h"}); err != nil {
+		t.Fatal(err)
+	}
+	probes := failedProbes.Load()
+	hosttest.Eventually(t, harness.ConvergeTime, "the alerts ending", func() (bool, string) {
+		got := problemsAboveInfo(t, c.Regions[0])
+		return len(got) == 0 && failedProbes.Load() >= probes+8, fmt.Sprint(got)
+	})
+	status, err := c.Regions[0].API.Status(t.Context())
+	if !slices.ContainsFunc(status.Problems, func(p api.Problem) bool { return p.Code == catalogue.ServiceFailing }) {
+		t.Errorf("got %v and %v, want the service to be listed as failing", status.Problems, err)
+	}
 }
 
 func checkMaintenancePage(t *testing.T, r *harness.Region, page string) {
@@ -87,7 +100,7 @@ func checkMaintenancePage(t *testing.T, r *harness.Region, page string) {
 	defer res.Body.Close()
 	body, _ := io.ReadAll(res.Body)
 	got := fmt.Sprint(res.StatusCode, res.Header["Retry-After"], res.Header["Content-Security-Policy"], res.Header["Cache-Control"])
-	if want := fmt.Sprint("503 [", (5 * time.Minute).Seconds(), "] [sandbox] [no-store]"); got != want || string(body) != page {
+	if want := "503 [300] [frame-ancestors 'none' sandbox] [no-store]"; got != want || string(body) != page {
 		t.Fatalf("%s: got %s with %.60q, want %s with the page", r.Name, got, body, want)
 	}
 }

@@ -52,6 +52,14 @@ func (p *probeState) addLatency(result Probe) {
 	p.latency.Store(took)
 }
 
+// Failing reports whether a backend was failing in the last call of Probed.
+func (b *Backends) Failing(name string) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	p := b.shared.probes[strings.ToLower(name)]
+	return p != nil && p.failing.Load()
+}
+
 // Probed replaces all probe results. The map is keyed by backend name, and backends
 // that are not in it count as not probed. Pools skip members whose probes fail unless
 // no other member is available, so a misconfigured probe cannot leave a pool without

@@ -45,6 +45,7 @@ const (
 	ReasonNoMatch
 	ReasonNoLocation
 	ReasonLoss
+	ReasonLateMaintenance
 	ReasonMaintenance
 	ReasonDisabledStandby
 	ReasonStandby

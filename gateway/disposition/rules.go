@@ -43,6 +43,10 @@ func rules() [numReasons]rule {
 		action: Refuse, reason: ReasonLoss, code: "drill_loss", traits: late | probeDisabled,
 		text: "{location} is in a loss drill{profile}",
 	}, {
+		anyOf: withdrawn, when: Maintenance | AnswerElsewhere, unless: Direct,
+		action: Refuse, reason: ReasonLateMaintenance, code: "maintenance", traits: late,
+		text: "{node} is out of service{profile}, and the service is in maintenance",
+	}, {
 		when: Maintenance, unless: Direct, action: Refuse, reason: ReasonMaintenance, code: "maintenance",
 		text: "the service is in maintenance",
 	}, {

@@ -23,7 +23,6 @@ type Request struct {
 	Tunnel          bool // OpenTunnel was called for it
 	Aborted, Failed bool // see Aborted and Errors in OutcomeCounts
 	Limited         bool // a rate limit or a quota of the gateway rejected it
-	Planned         bool // it got the page of a service in maintenance
 
 	Result   outlier.Result
 	Confined outlier.Confinement
@@ -64,7 +63,7 @@ type outcomeStats struct {
 type clientStats struct{ requests, rejected, refused, abandoned atomic.Uint64 }
 
 func (s *clientStats) count(r *Request) {
-	if r.FromPeer || r.Planned {
+	if r.FromPeer {
 		return
 	}
 	s.requests.Add(1)

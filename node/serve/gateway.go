@@ -12,6 +12,7 @@ import (
 	"meridian/gateway/pipeline"
 	"meridian/gateway/stats"
 	"meridian/gateway/tracing"
+	"meridian/internal/catalogue"
 	"meridian/node/base"
 	"meridian/node/base/lifecycle"
 	"meridian/node/base/members/nodereport"
@@ -120,32 +121,30 @@ func (g gatewayParts) bind(
 	if b.Relays != nil {
 		options.Relays = b.Relays
 	}
-	var err error
-	options.Tracer, err = newTracer(b)
-	if b.Startup.ContinueWithout("gateway.tracing", "requests are not traced", err) != nil {
-		return err
-	}
+	options.Tracer = newTracer(b)
 	return g.edge.OpenGateway(options)
 }
 
 // newTracer returns nil if tracing is off. The tracer stops after the gateway, because it is created first.
-func newTracer(b *base.Stage) (gateway.Tracer, error) {
+func newTracer(b *base.Stage) gateway.Tracer {
 	c := b.Config
 	if c.Gateway == nil {
-		return nil, nil
+		return nil
 	}
 	o := tracing.Options{
 		Endpoint: c.Gateway.TraceEndpoint, Node: c.Name, Version: b.Version, Logger: b.Log.With("component", "tracing"),
 	}
 	if !o.Enabled() {
-		return nil, nil
+		return nil
 	}
 	tracer, err := tracing.New(o)
-	if err != nil {
-		return nil, err
+	if err != nil { // the variables may be meant for another program, and clients do not suffer
+		b.Problems.Put(api.NewProblem(catalogue.PartMissing, "gateway.tracing",
+			"requests are not traced: %v; restart the node after fixing this", err).As(catalogue.Warning))
+		return nil
 	}
 	b.Group.OnStop("tracing", tracer.Shutdown)
-	return tracer, nil
+	return tracer
 }
 
 func (g gatewayParts) fillReport(r *nodereport.Report, l *snapshot.Live) {

@@ -46,7 +46,7 @@ func (vw *Views) outages(ctx context.Context, l *snapshot.Live) []api.Problem {
 		return nil // there is no plan, which is reported separately
 	}
 	now := time.Now()
-	out := outages(l.Service, all, vw.o.Gateways.Unresponsive(now), liveView{l}.expectedToServe, now)
+	out := outages(l.Service, all, vw.o.Gateways.Unresponsive(now), vw.expectations(l).toServe, now)
 	return slices.Concat(out, openBreakers(all, out), vw.o.Gateways.OutlierProblems(now))
 }
 

@@ -1,15 +1,16 @@
 package views
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
 
 	"meridian/admin/api"
 	"meridian/cluster"
+	"meridian/cluster/intent"
 	"meridian/healthprobe"
 	"meridian/internal/catalogue"
-	"meridian/node/base/members"
 	"meridian/node/state/snapshot"
 	"meridian/routing"
 )
@@ -17,33 +18,62 @@ import (
 // restartTime is how long the gateway of a node that has just come up may take to pass its probes.
 const restartTime = 20 * time.Second
 
+// presence describes the nodes of a location that are in contact.
+type presence struct {
+	arrived    time.Time // when the latest one came up
+	hasGateway bool      // one of them is a gateway that is not shutting down
+}
+
+// expectations decides which locations should be serving clients.
+type expectations struct {
+	*snapshot.Live
+	nodes map[routing.LocationName]presence
+}
+
+func (vw *Views) expectations(l *snapshot.Live) expectations {
+	nodes, gossip := map[routing.LocationName]presence{}, vw.o.Peers.Gossip()
+	inContact := vw.currentReports()
+	for _, r := range vw.o.Peers.Registered() {
+		p, since := nodes[r.Place], gossip[r.ID].Since
+		if _, reports := inContact[r.Name]; r.ID == vw.o.Peers.ID() {
+			since = vw.o.Started
+		} else if !reports || gossip[r.ID].State != cluster.Alive {
+			continue
+		}
+		if since.After(p.arrived) {
+			p.arrived = since
+		}
+		p.hasGateway = p.hasGateway || r.State == intent.Active && r.Has(intent.RoleGateway)
+		nodes[r.Place] = p
+	}
+	return expectations{l, nodes}
+}
+
 // lowerPlanned keeps planned work from paging anyone: a problem is not critical if it concerns only
 // locations that are not expected to serve. If that leaves clients without a working location, the
-// problem of their service is critical. arrived is the result of arrivalTimes.
-func (vw *Views) lowerPlanned(l *snapshot.Live, problems []api.Problem, arrived map[routing.LocationName]time.Time) {
+// problem of their service is critical.
+func (vw *Views) lowerPlanned(e expectations, problems []api.Problem, now time.Time) {
+	before, lost := vw.lostSince.Load(), map[routing.LocationName]time.Time{}
 	for i := range problems {
 		p := &problems[i]
 		if p.Severity != catalogue.Critical {
 			continue
 		}
-		at := vw.locationsOf(l, p)
-		planned := len(at) > 0 && !slices.ContainsFunc(at, liveView{l}.expectedToServe)
-		restarting := p.Code == catalogue.LocationLost && time.Since(arrived[at[0]]) < restartTime
-		if planned || restarting {
+		at := vw.locationsOf(e.Live, p)
+		planned := len(at) > 0 && !slices.ContainsFunc(at, e.toServe)
+		if !planned && p.Code == catalogue.LocationLost {
+			since := now
+			if before != nil {
+				since = cmp.Or((*before)[at[0]], now)
+			}
+			lost[at[0]] = since // a gateway that keeps crashing gets no more time
+			planned = max(now.Sub(e.nodes[at[0]].arrived), now.Sub(since)) < restartTime
+		}
+		if planned {
 			p.Severity = catalogue.Warning
 		}
 	}
-}
-
-// arrivalTimes returns, for each location, when the latest of its nodes that are in contact came up.
-func (vw *Views) arrivalTimes() map[routing.LocationName]time.Time {
-	out, gossip := map[routing.LocationName]time.Time{vw.here(): vw.o.Started}, vw.o.Peers.Gossip()
-	for r := range members.InContact(vw.o.Peers, time.Now()) {
-		if m := gossip[r.ID]; m.State == cluster.Alive && m.Since.After(out[r.Place]) {
-			out[r.Place] = m.Since
-		}
-	}
-	return out
+	vw.lostSince.Store(&lost)
 }
 
 // locationsOf returns the locations that a problem is confined to, or nil if it is not confined.
@@ -53,7 +83,7 @@ func (vw *Views) locationsOf(l *snapshot.Live, p *api.Problem) (out []routing.Lo
 	case kind == "location":
 		return []routing.LocationName{routing.LocationName(name)}
 	case kind == "target" && l.Index.Monitor[healthprobe.TargetID(name)] != nil:
-		return []routing.LocationName{l.LocationOf(l.Index.Monitor[healthprobe.TargetID(name)])}
+		return []routing.LocationName{l.Index.Monitor[healthprobe.TargetID(name)].Location}
 	case declared.Kind == catalogue.Gateways && declared.Scope == catalogue.OwnNode:
 		return []routing.LocationName{vw.here()}
 	case p.Code == catalogue.Isolated:
@@ -67,16 +97,16 @@ func (vw *Views) locationsOf(l *snapshot.Live, p *api.Problem) (out []routing.Lo
 	return out
 }
 
-// expectedToServe is false for a location that is disabled, is in a drill or has left the plan, and for
+// toServe is false for a location that is disabled, is in a drill or has left the plan, and for
 // one whose gateways have all been shut down in an orderly way.
-func (l liveView) expectedToServe(at routing.LocationName) bool {
-	if l.Assess(at).Withheld() || l.LeavesOut(at) {
+func (e expectations) toServe(at routing.LocationName) bool {
+	if e.Assess(at).Withheld() || e.LeavesOut(at) {
 		return false
 	}
-	for _, gw := range l.Index.Gateways[at] {
-		if !l.Leaving(gw.Name) {
+	for _, gw := range e.Index.Gateways[at] {
+		if !e.Leaving(gw.Name) {
 			return true
 		}
 	}
-	return len(l.Index.Gateways[at]) == 0
+	return len(e.Index.Gateways[at]) == 0 || e.nodes[at].hasGateway // one that stands aside counts as leaving too
 }

@@ -18,12 +18,32 @@ import (
 // TestRestartIsNotALoss checks that a gateway is given time to pass its probes.
 func TestRestartIsNotALoss(t *testing.T) {
 	l := servingDocument(t, `locations: [{name: West US 2, primary: true, gateways: [{name: w1, addresses: [192.0.2.10]}]}]`, nil)
-	for age, want := range map[time.Duration]string{0: catalogue.Warning, restartTime: catalogue.Critical} {
-		problems := []api.Problem{api.NewProblem(catalogue.LocationLost, "location/westus2", "")}
-		(&Views{}).lowerPlanned(l, problems, map[routing.LocationName]time.Time{"westus2": time.Now().Add(-age)})
-		if problems[0].Severity != want {
-			t.Errorf("%v after the start: got %s, want %s", age, problems[0].Severity, want)
+	vw, start := &Views{}, time.Now()
+	for _, step := range []struct {
+		after, sinceArrival time.Duration
+		want                string
+	}{
+		{0, restartTime, catalogue.Critical},
+		{time.Second, 0, catalogue.Warning},
+		{restartTime, 0, catalogue.Critical}, // it has crashed and returned again
+	} {
+		problems, now := []api.Problem{api.NewProblem(catalogue.LocationLost, "location/westus2", "")}, start.Add(step.after)
+		nodes := map[routing.LocationName]presence{"westus2": {arrived: now.Add(-step.sinceArrival)}}
+		if vw.lowerPlanned(expectations{l, nodes}, problems, now); problems[0].Severity != step.want {
+			t.Errorf("%+v: got %s", step, problems[0].Severity)
 		}
+	}
+}
+
+// TestTargetOutsideTheLocationsIsCritical checks an endpoint whose endpointLocation is not a location of the plan.
+func TestTargetOutsideTheLocationsIsCritical(t *testing.T) {
+	l := servingDocument(t, `
+locations: [{name: West US 2, primary: true}]
+profiles: [{name: shop, endpoints: [{name: us, target: 192.0.2.50, endpointLocation: East US}], trafficRoutingMethod: Performance}]
+`, nil)
+	problems := []api.Problem{api.NewProblem(catalogue.DownUnconfirmed, "target/shop/us", "")}
+	if (&Views{}).lowerPlanned(expectations{Live: l}, problems, time.Now()); problems[0].Severity != catalogue.Critical {
+		t.Errorf("got %+v", problems)
 	}
 }
 
@@ -34,12 +54,15 @@ locations:
   - {name: West US 2, primary: true, gateways: [{name: w1, addresses: [192.0.2.10]}, {name: w2, addresses: [192.0.2.11]}]}
   - {name: West Europe, disableGateway: true, gateways: [{name: e1, addresses: [192.0.2.20]}]}
   - {name: Japan East, gateways: [{name: j1, addresses: [192.0.2.30]}]}
-`, nil, "w1", "j1")
+  - {name: East US, gateways: [{name: u1, addresses: [192.0.2.40]}]}
+`, nil, "w1", "j1", "u1")
+	expected := expectations{l, map[routing.LocationName]presence{"eastus": {hasGateway: true}}}
 	service := &configs.Service{Backends: []backend.Backend{{Name: "lone"}}}
 	for location, want := range map[string]string{
 		"westus2":    catalogue.Critical, // one gateway was stopped, but not the other
 		"westeurope": catalogue.Warning,  // disabled
 		"japaneast":  catalogue.Warning,  // stopped
+		"eastus":     catalogue.Critical, // it stands aside
 		"uksouth":    catalogue.Warning,  // removed
 	} {
 		problems := []api.Problem{
@@ -47,12 +70,12 @@ locations:
 			api.NewProblem(catalogue.BackendServiceUnusable, "backend/lone", ""),
 			api.NewProblem(catalogue.DNSSECKeyMissing, "zone/gtm.test", ""), // its name server still answers
 		}
-		(&Views{o: Options{Self: intent.Node{Location: location}}}).lowerPlanned(l, problems, nil)
+		(&Views{o: Options{Self: intent.Node{Location: location}}}).lowerPlanned(expected, problems, time.Now())
 		if problems[0].Severity != want || problems[1].Severity != want || problems[2].Severity != catalogue.Critical {
 			t.Errorf("%s: got %+v, want %s twice and then critical", location, problems, want)
 		}
 		got := outages(service, api.Breakers{Nodes: []api.BreakerNews{{Node: "one", Location: location}}},
-			map[string]map[string]nodereport.Unreachable{"one": {"lone": {}}}, liveView{l}.expectedToServe, time.Now())
+			map[string]map[string]nodereport.Unreachable{"one": {"lone": {}}}, expected.toServe, time.Now())
 		if len(got) != 1 || got[0].Severity != want {
 			t.Errorf("%s: got %+v for a stopped backend, want %s", location, got, want)
 		}

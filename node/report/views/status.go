@@ -99,7 +99,7 @@ func (vw *Views) collectProblems(ctx context.Context, l *snapshot.Live) []api.Pr
 	)
 	out = liveView{l}.withMaintenance(append(liveView{l}.failingServices(out), out...))
 	out = append(out, vw.lostWithoutGateways(l, out)...)
-	vw.lowerPlanned(l, out, vw.arrivalTimes())
+	vw.lowerPlanned(vw.expectations(l), out, time.Now())
 	vw.nameChanges(ctx, l, out)
 	vw.linkCauses(l, out)
 	sortByUrgency(out)

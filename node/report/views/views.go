@@ -84,7 +84,8 @@ type Options struct {
 type Views struct {
 	adminAddr     func() net.Addr // nil without an admin API
 	o             Options
-	outageRecords atomic.Pointer[map[string]outageRecord] // by subject
+	outageRecords atomic.Pointer[map[string]outageRecord]            // by subject
+	lostSince     atomic.Pointer[map[routing.LocationName]time.Time] // see lowerPlanned
 }
 
 // New returns a Views.

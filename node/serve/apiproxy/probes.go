@@ -133,7 +133,7 @@ func (s *Server) healthChanged(t healthprobe.Transition) {
 func (s *Server) FollowProbes() {
 	results, failed := make(map[string]backend.Probe, s.probeCount.Load()), s.failed.Load()
 	for v := range s.probes.EachVerdict {
-		if s.inMaintenance(v.Target) {
+		if s.inMaintenance(v.Target) && !s.pipeline.BackendState().Failing(string(v.Target)) {
 			continue
 		}
 		one := backend.Probe{Failing: v.Health == routing.Down, FailingAddresses: failingAddresses(&v)}
@@ -155,9 +155,9 @@ func (s *Server) FollowProbes() {
 	s.pipeline.BackendState().Probed(results)
 }
 
-// followMaintenance hides the probe results of the backends that only services in maintenance use. Their
-// failure would otherwise raise alerts and move clients. The probes continue, so that the results are
-// current when the maintenance ends.
+// followMaintenance keeps the backends that only services in maintenance use from failing, which would raise
+// alerts and move clients. One that was failing before still has to recover. The probes continue, so that the
+// results are current when the maintenance ends.
 func (s *Server) followMaintenance(l *snapshot.Live) {
 	idle := l.BackendsInMaintenance()
 	if before := s.idle.Swap(&idle); before == nil || !maps.Equal(*before, idle) {

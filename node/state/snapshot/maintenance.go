@@ -2,9 +2,12 @@ package snapshot
 
 import (
 	"maps"
+	"slices"
 	"strings"
 
 	"meridian/cluster/intent"
+	"meridian/configs"
+	"meridian/gateway/pipeline"
 	"meridian/gateway/policy"
 	"meridian/routing"
 )
@@ -58,53 +61,74 @@ func (f *Folding) BackendsInMaintenance() map[string]bool {
 	if !f.HasMaintenance() {
 		return nil
 	}
-	idle, used := map[string]bool{}, map[string]bool{}
+	var paused, running configs.Uses
 	for _, id := range f.Service.Services {
-		if f.MaintenanceOf(id) != nil {
-			f.addBackends(idle, id)
-		} else if len(f.GatewayLocations(id)) > 0 {
-			f.addBackends(used, id)
+		to, uses := &paused, f.Service.Uses[id]
+		if f.MaintenanceOf(id) == nil {
+			to = &running
+		}
+		if len(f.GatewayLocations(id)) > 0 {
+			to.APIs, to.Listeners = append(to.APIs, uses.APIs...), append(to.Listeners, uses.Listeners...)
 		}
 	}
-	for i := range f.Service.Pools {
-		pool := strings.ToLower(f.Service.Pools[i].Name)
-		for _, m := range f.Service.Pools[i].Members {
-			name := strings.ToLower(m.Backend)
-			idle[name], used[name] = idle[name] || idle[pool], used[name] || used[pool]
-		}
-	}
-	maps.DeleteFunc(idle, func(name string, isIdle bool) bool { return !isIdle || used[name] || used[anyBackend] })
+	idle, used := f.backendsOf(paused), f.backendsOf(running)
+	maps.DeleteFunc(idle, func(name string, _ bool) bool { return used[name] })
 	return idle
 }
 
-// anyBackend stands for a backend whose name a policy computes.
-const anyBackend = "*"
-
-// addBackends adds the backends and pools that the clients of a service can reach to a set.
-func (g *Generation) addBackends(set map[string]bool, service routing.ProfileID) {
-	add := func(name string) { set[strings.ToLower(name)] = true }
-	uses := g.Service.Uses[service]
+// backendsOf returns the backends and pools that some APIs and listeners can reach. It sorts uses.APIs.
+func (g *Generation) backendsOf(uses configs.Uses) map[string]bool {
+	set, prefixes := map[string]bool{}, map[string]bool{} // prefixes of the names that policies compute
 	for _, i := range uses.Listeners {
 		for _, name := range g.Service.Listeners[i].Backends() {
-			add(name)
+			set[strings.ToLower(name)] = true
 		}
 	}
-	for _, i := range uses.APIs {
-		a := &g.Service.APIs[i]
-		add(a.Backend)
-		references := a.Program.References()
-		for j := range a.Operations {
-			references = append(references, a.Operations[j].Program.References()...)
-		}
-		for _, p := range a.Access.Products {
-			references = append(references, p.Policies.References()...)
-		}
-		for _, r := range references {
+	slices.Sort(uses.APIs)
+	for _, i := range slices.Compact(uses.APIs) {
+		set[strings.ToLower(g.Service.APIs[i].Backend)] = true
+		for _, r := range referencesOf(&g.Service.APIs[i]) {
 			if r.Kind == policy.RefBackend && r.Computed {
-				add(anyBackend)
+				prefixes[strings.ToLower(r.Name)] = true
 			} else if r.Kind == policy.RefBackend {
-				add(r.Name)
+				set[strings.ToLower(r.Name)] = true
 			}
 		}
 	}
+	g.addReachable(set, prefixes)
+	return set
+}
+
+// addReachable adds the backends and pools that have one of the prefixes to a set, and the members of its pools.
+func (g *Generation) addReachable(set, prefixes map[string]bool) {
+	reaches := func(name string) bool {
+		for prefix := range prefixes {
+			if strings.HasPrefix(name, prefix) {
+				set[name] = true
+			}
+		}
+		return set[name]
+	}
+	for _, name := range g.Index.Backends {
+		reaches(name)
+	}
+	for i := range g.Service.Pools {
+		if pool := &g.Service.Pools[i]; reaches(strings.ToLower(pool.Name)) {
+			for _, m := range pool.Members {
+				set[strings.ToLower(m.Backend)] = true
+			}
+		}
+	}
+}
+
+// referencesOf lists the references of all policies that can run for an API.
+func referencesOf(a *pipeline.API) []policy.Reference {
+	out := a.Program.References()
+	for i := range a.Operations {
+		out = append(out, a.Operations[i].Program.References()...)
+	}
+	for _, p := range a.Access.Products {
+		out = append(out, p.Policies.References()...)
+	}
+	return out
 }
