@@ -112,7 +112,11 @@ func (x *exchange) summary(now time.Time) stats.Request {
 	case stats.OutcomeRelayed:
 		r.Location = string(x.route.Location)
 	}
-	if !r.Tunnel && x.reason != ReasonMaintenance {
+	if x.reason == ReasonMaintenance { // the page says nothing about the service
+		r.Result = outlier.Ignored
+		return r
+	}
+	if !r.Tunnel {
 		r.Aborted = (x.interrupted || x.w.failed) && x.clientGone()
 		r.Failed = !r.Aborted && (x.interrupted || r.Status >= http.StatusInternalServerError && x.outcome.IsTraffic())
 	}
@@ -127,8 +131,6 @@ func (x *exchange) classify(r *stats.Request) outlier.Result {
 	switch {
 	case result == outlier.Ignored, x.reason == ReasonSlowBody, x.reason == ReasonSlowClient, x.reason == ReasonBadBody:
 		return outlier.Ignored // the client is to blame
-	case x.reason == ReasonMaintenance:
-		return outlier.Ignored
 	case x.reason == ReasonLargeBody && r.Failed:
 		return outlier.Ignored // the response had begun
 	case r.Aborted && x.w.status == 0 && x.body != nil && x.grpc == nil && 2*x.body.stall.Waited(x.now()) > r.Took:

@@ -39,17 +39,11 @@ func DescribeSetting(name string, p intent.Property, text string) string {
 	case intent.Removing:
 		return set("true", "is marked for removal from the plan once clients stop arriving", "is no longer marked for removal")
 	case intent.Verdict:
-		if text == "" {
-			return name + " follows its health checks again"
-		}
-		return name + " is forced " + text
+		return set("", "follows its health checks again", "is forced "+text)
 	case intent.Shed, intent.ShedLocation:
 		return describeShed(name, text)
 	case intent.Breaker:
-		if text == "" {
-			return "the circuit breaker of " + name + " follows its rule again"
-		}
-		return "the circuit breaker of " + name + " is forced " + text
+		return "the circuit breaker of " + set("", "follows its rule again", "is forced "+text)
 	case intent.Units:
 		return "the number of units of " + name + " is " + cmp.Or(text, "no longer overridden")
 	}

@@ -280,14 +280,7 @@ func (g *Generation) overridesOf(o *intent.Outcome) overrideSet {
 		rest := t.Object.Name()
 		switch t.Object.Kind() {
 		case "location":
-			if id, ok := g.Structure.LocationID(routing.LocationName(rest)); ok {
-				out.locations[id] = out.locations[id].with(t.Property, intent.DisableGateway, True, &e)
-			}
-			if t.Property == intent.DisableGateway {
-				if id := outageID(e.Drill); id != "" {
-					out.outages[routing.LocationName(rest)] = id
-				}
-			}
+			g.addLocationOverride(&out, t, &e)
 		case "profileLocation":
 			g.addProfileOverride(&out, t, &e)
 		case "service", "profileSteering":
@@ -309,6 +302,19 @@ func (g *Generation) overridesOf(o *intent.Outcome) overrideSet {
 		}
 	}
 	return out
+}
+
+// addLocationOverride adds the override of a whole location to set.
+func (g *Generation) addLocationOverride(set *overrideSet, t intent.Target, e *intent.Effective) {
+	name := routing.LocationName(t.Object.Name())
+	if id, ok := g.Structure.LocationID(name); ok {
+		set.locations[id] = set.locations[id].with(t.Property, intent.DisableGateway, True, e)
+	}
+	if t.Property == intent.DisableGateway {
+		if id := outageID(e.Drill); id != "" {
+			set.outages[name] = id
+		}
+	}
 }
 
 // with returns o with the override of property p added. switches is the property that
