@@ -51,11 +51,12 @@ func (x *exchange) endSpan() {
 	}
 	_, port, _ := net.SplitHostPort(x.in.Host)
 	portNumber, _ := strconv.Atoi(port)
+	path, _, _ := strings.Cut(x.path(), ";") // parameters such as jsessionid are secret too
 	attrs := map[string]any{
 		"http.request.method":       method,
 		"http.response.status_code": x.w.status,
 		"url.scheme":                x.arrival.Scheme,
-		"url.path":                  x.path(),
+		"url.path":                  path,
 		"server.address":            x.arrival.Host,
 		"server.port":               portNumber,
 		"client.address":            x.arrival.Client.Addr().String(),

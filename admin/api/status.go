@@ -56,7 +56,7 @@ type DefinedCounts struct {
 type ServiceStatus struct {
 	Profile   string            `json:"profile"`
 	Host      string            `json:"host" example:"pay.gtm.example.com"`
-	Locations map[string]string `json:"locations" doc:"State by location ID: up, unchecked, checking, draining, drill, degraded, down or disabled"`
+	Locations map[string]string `json:"locations" doc:"State by location ID: up, unchecked, checking, draining, drill, maintenance, degraded, down or disabled"`
 	Steering  map[string]string `json:"steering,omitempty" doc:"Short description of the finding of automatic steering, by location ID"`
 
 	SteeringState string `json:"steeringState,omitempty" enum:"active,stopped" doc:"Whether an operator has stopped automatic steering. Absent unless the profile has steering: apply"`

@@ -10,6 +10,7 @@ const pageSize = 12;
 
 const kinds = {
   up: "good", unchecked: "plain", checking: "busy", draining: "warn", drill: "warn", degraded: "warn", down: "bad", disabled: "off",
+  maintenance: "off",
 };
 
 let search = "";

@@ -52,6 +52,9 @@ func readPage(file string) (string, error) {
 	if len(bytes.TrimSpace(page)) == 0 {
 		return "", fmt.Errorf("%s is empty", file)
 	}
+	if bytes.Contains(page, []byte{0}) {
+		return "", fmt.Errorf("%s contains NUL bytes; save it as UTF-8", file)
+	}
 	if err := textfile.CheckUTF8(page); err != nil {
 		return "", fmt.Errorf("%s: %w", file, err)
 	}

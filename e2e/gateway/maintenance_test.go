@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"meridian/admin/api"
 	"meridian/e2e/harness"
@@ -61,15 +62,19 @@ func TestMaintenance(t *testing.T) {
 	}
 
 	stopped.Store(true)
-	hosttest.Eventually(t, harness.ConvergeTime, "several failed probes", func() (bool, string) {
+	for range 25 { // long enough for several probes
 		for _, r := range c.Regions {
 			checkMaintenancePage(t, r, page)
 			if got := problemsAboveInfo(t, r); len(got) > 0 {
 				t.Fatalf("%s reports %v during maintenance", r.Name, got)
 			}
 		}
-		return failedProbes.Load() >= 14, fmt.Sprint(failedProbes.Load())
-	})
+		<-time.After(200 * time.Millisecond)
+	}
+	status, err := c.Regions[0].API.Status(t.Context())
+	if err != nil || status.Services[0].Locations["westus2"] != "maintenance" || failedProbes.Load() > 2 {
+		t.Errorf("got %+v, %v and %d probes, want the state maintenance and no new probes", status.Services, err, failedProbes.Load())
+	}
 
 	if err := start("contoso", api.Maintenance{For: "1s"}); err != nil {
 		t.Fatal(err)
@@ -88,7 +93,7 @@ func TestMaintenance(t *testing.T) {
 		got := problemsAboveInfo(t, c.Regions[0])
 		return len(got) == 0 && failedProbes.Load() >= probes+8, fmt.Sprint(got)
 	})
-	status, err := c.Regions[0].API.Status(t.Context())
+	status, err = c.Regions[0].API.Status(t.Context())
 	if !slices.ContainsFunc(status.Problems, func(p api.Problem) bool { return p.Code == catalogue.ServiceFailing }) {
 		t.Errorf("got %v and %v, want the service to be listed as failing", status.Problems, err)
 	}

@@ -137,7 +137,7 @@ func (o *Overrides) accept(ctx context.Context, commands []intent.Command, t api
 	out.Notes = slices.Concat(notes, stranded, stillAnswered(l, commands), rampNotes(commands[0]))
 	out.Findings = o.contactFindings(l, commands[0])
 	for _, c := range commands {
-		out.Notes = slices.Concat(out.Notes, stillDisabled(l, c), o.steeringNotes(l, c), deposingNotes(l, c))
+		out.Notes = slices.Concat(out.Notes, stillDisabled(l, c), o.steeringNotes(l, c), deposingNotes(l, c), maintenanceNotes(l, c))
 	}
 	if len(drafts) > 0 && !waitingSince.IsZero() {
 		if err := checkNotOvertaken(commands, before.Values, now.Sub(waitingSince)); err != nil {

@@ -46,3 +46,20 @@ func checkMaintenance(g *snapshot.Generation, in intent.Input, c intent.Command)
 	}
 	return nil
 }
+
+// maintenanceNotes describes the effect of a command that starts maintenance, which changes no DNS answer.
+func maintenanceNotes(l *snapshot.Live, c intent.Command) []string {
+	name := c.Object.Name()
+	id, err := l.NamedProfile(name)
+	if c.Property != intent.Maintenance || c.Reset || err != nil {
+		return nil
+	}
+	notes := []string{"during the maintenance, every request for " + name + " gets status 503"}
+	if name == l.Service.Name {
+		notes[0] += ", and so do those for host names that belong to no other service"
+	}
+	if shared := l.SharedBackends(id); len(shared) > 0 {
+		notes = append(notes, "keep these backends running, because other services use them too: "+configs.Listed(shared))
+	}
+	return notes
+}

@@ -82,6 +82,9 @@ func (l liveView) profile(id routing.ProfileID) api.Profile {
 	}
 	out.Monitor = l.monitorOf(id)
 	available := fmt.Sprintf("%d of %d endpoints are available", len(p.Endpoints)-len(faults), len(p.Endpoints))
+	if l.MaintenanceOf(id) != nil {
+		available = "in maintenance; " + available
+	}
 	out.Why = strings.Join(append([]string{available}, faults...), "; ")
 	l.showActiveLocation(id, &out)
 	return out

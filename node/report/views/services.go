@@ -23,6 +23,9 @@ func (l liveView) services() (out []api.ServiceStatus) {
 			if l.Declares(location) {
 				row.Locations[string(location)], worst[row.Profile] = a.Reason.String(), max(worst[row.Profile], a.Reason)
 			}
+			if l.Declares(location) && l.MaintenanceOf(id) != nil && !a.Withheld() {
+				row.Locations[string(location)] = "maintenance"
+			}
 		}
 		if len(row.Locations) > 0 && !l.Service.Unused(id) {
 			out = append(out, row)

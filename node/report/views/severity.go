@@ -18,6 +18,10 @@ import (
 // restartTime is how long the gateway of a node that has just come up may take to pass its probes.
 const restartTime = 20 * time.Second
 
+// maxRestart is how long restarts keep the loss of a location from being critical. A machine that is
+// shut down in an orderly way may never return, and a gateway may keep crashing.
+const maxRestart = 5 * time.Minute
+
 // presence describes the nodes of a location that are in contact.
 type presence struct {
 	arrived    time.Time // when the latest one came up
@@ -61,13 +65,13 @@ func (vw *Views) lowerPlanned(e expectations, problems []api.Problem, now time.T
 		}
 		at := vw.locationsOf(e.Live, p)
 		planned := len(at) > 0 && !slices.ContainsFunc(at, e.toServe)
-		if !planned && p.Code == catalogue.LocationLost {
+		if p.Code == catalogue.LocationLost && !e.withdrawn(at[0]) {
 			since := now
 			if before != nil {
 				since = cmp.Or((*before)[at[0]], now)
 			}
-			lost[at[0]] = since // a gateway that keeps crashing gets no more time
-			planned = max(now.Sub(e.nodes[at[0]].arrived), now.Sub(since)) < restartTime
+			lost[at[0]] = since
+			planned = (planned || now.Sub(e.nodes[at[0]].arrived) < restartTime) && now.Sub(since) < maxRestart
 		}
 		if planned {
 			p.Severity = catalogue.Warning
@@ -97,10 +101,15 @@ func (vw *Views) locationsOf(l *snapshot.Live, p *api.Problem) (out []routing.Lo
 	return out
 }
 
-// toServe is false for a location that is disabled, is in a drill or has left the plan, and for
-// one whose gateways have all been shut down in an orderly way.
+// withdrawn reports whether a location is disabled, is in a drill or has left the plan.
+func (e expectations) withdrawn(at routing.LocationName) bool {
+	return e.Assess(at).Withheld() || e.LeavesOut(at)
+}
+
+// toServe is false for a location that is withdrawn, and for one whose gateways have all been shut down in
+// an orderly way.
 func (e expectations) toServe(at routing.LocationName) bool {
-	if e.Assess(at).Withheld() || e.LeavesOut(at) {
+	if e.withdrawn(at) {
 		return false
 	}
 	for _, gw := range e.Index.Gateways[at] {

@@ -25,12 +25,24 @@ func TestRestartIsNotALoss(t *testing.T) {
 	}{
 		{0, restartTime, catalogue.Critical},
 		{time.Second, 0, catalogue.Warning},
-		{restartTime, 0, catalogue.Critical}, // it has crashed and returned again
+		{maxRestart, 0, catalogue.Critical}, // it has crashed and returned again
 	} {
 		problems, now := []api.Problem{api.NewProblem(catalogue.LocationLost, "location/westus2", "")}, start.Add(step.after)
 		nodes := map[routing.LocationName]presence{"westus2": {arrived: now.Add(-step.sinceArrival)}}
 		if vw.lowerPlanned(expectations{l, nodes}, problems, now); problems[0].Severity != step.want {
 			t.Errorf("%+v: got %s", step, problems[0].Severity)
+		}
+	}
+}
+
+// TestShutdownBecomesALoss checks a location whose gateway has left in an orderly way, and does not return.
+func TestShutdownBecomesALoss(t *testing.T) {
+	l := servingDocument(t, `locations: [{name: West US 2, primary: true, gateways: [{name: w1, addresses: [192.0.2.10]}]}]`, nil, "w1")
+	vw, start := &Views{}, time.Now()
+	for i, want := range []string{catalogue.Warning, catalogue.Critical} {
+		problems := []api.Problem{api.NewProblem(catalogue.LocationLost, "location/westus2", "")}
+		if vw.lowerPlanned(expectations{Live: l}, problems, start.Add(time.Duration(i)*maxRestart)); problems[0].Severity != want {
+			t.Errorf("poll %d: got %s, want %s", i, problems[0].Severity, want)
 		}
 	}
 }

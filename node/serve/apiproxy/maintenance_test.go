@@ -37,7 +37,12 @@ apis:
 	}
 	key := intent.Key{Object: intent.ProfileMaintenanceObject("shop"), Property: intent.Maintenance, Layer: intent.Timed}
 	outcome := intent.Fold(g.FoldInput([]intent.Held{{Key: key, ID: intent.ID{Time: 1}, Text: "true", For: time.Hour}}))
-	got := slices.Sorted(maps.Keys(g.Fold(&outcome, nil, nil, nil, time.Time{}).BackendsInMaintenance()))
+	f := g.Fold(&outcome, nil, nil, nil, time.Time{})
+	shop, _ := g.Structure.ProfileID("shop")
+	if got, want := f.SharedBackends(shop), []string{"shared", "tenant-1"}; !slices.Equal(got, want) {
+		t.Errorf("got the shared backends %v, want %v", got, want)
+	}
+	got := slices.Sorted(maps.Keys(f.BackendsInMaintenance()))
 	if want := []string{"own", "shop"}; !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}

@@ -81,10 +81,11 @@ func probesOf(service *configs.Service) []healthprobe.Target {
 }
 
 // setProbes replaces the probes, and reports whether they may have changed. It leaves out invalid ones,
-// because the monitor would reject the whole set.
+// because the monitor would reject the whole set. It modifies all, and the caller holds mu.
 func (s *Server) setProbes(all []healthprobe.Target) (changed bool) {
 	var invalid []api.Problem
-	local := s.localProbes(all)
+	isPaused := func(t healthprobe.Target) bool { return len(s.paused) > 0 && s.paused[strings.ToLower(string(t.ID))] }
+	local := s.localProbes(slices.DeleteFunc(all, isPaused))
 	if s.probes.Watches(local) {
 		s.invalidProbes.Store(nil)
 		return false
@@ -112,7 +113,7 @@ func cannotProbe(name, why string) api.Problem {
 // healthChanged records that a backend has failed or recovered.
 // After a restart, it records a failed backend again, but not one that has recovered in the meantime.
 func (s *Server) healthChanged(t healthprobe.Transition) {
-	if t.Old != routing.Down && t.New != routing.Down || s.mayBePrivate(t.Target) || s.inMaintenance(t.Target) {
+	if t.Old != routing.Down && t.New != routing.Down || s.mayBePrivate(t.Target) {
 		return
 	}
 	state := t.New.String()
@@ -133,9 +134,6 @@ func (s *Server) healthChanged(t healthprobe.Transition) {
 func (s *Server) FollowProbes() {
 	results, failed := make(map[string]backend.Probe, s.probeCount.Load()), s.failed.Load()
 	for v := range s.probes.EachVerdict {
-		if s.inMaintenance(v.Target) && !s.pipeline.BackendState().Failing(string(v.Target)) {
-			continue
-		}
 		one := backend.Probe{Failing: v.Health == routing.Down, FailingAddresses: failingAddresses(&v)}
 		if one.Pending = v.Last.At.IsZero(); v.Last.OK() {
 			one.At, one.Took = v.Last.At, v.Last.Phases.Total-v.Last.Phases.Resolve
@@ -155,20 +153,12 @@ func (s *Server) FollowProbes() {
 	s.pipeline.BackendState().Probed(results)
 }
 
-// followMaintenance keeps the backends that only services in maintenance use from failing, which would raise
-// alerts and move clients. One that was failing before still has to recover. The probes continue, so that the
-// results are current when the maintenance ends.
-func (s *Server) followMaintenance(l *snapshot.Live) {
-	idle := l.BackendsInMaintenance()
-	if before := s.idle.Swap(&idle); before == nil || !maps.Equal(*before, idle) {
-		s.FollowProbes()
-	}
-}
-
-// inMaintenance reports whether only services in maintenance use a backend.
-func (s *Server) inMaintenance(id healthprobe.TargetID) bool {
-	idle := s.idle.Load()
-	return idle != nil && len(*idle) > 0 && (*idle)[strings.ToLower(string(id))]
+// pausedProbes returns the backends that are not probed, because only services in maintenance use them. Their
+// failure would raise alerts and move clients. A backend that was already failing has to recover first.
+func (s *Server) pausedProbes(l *snapshot.Live) map[string]bool {
+	paused := l.BackendsInMaintenance()
+	maps.DeleteFunc(paused, func(name string, _ bool) bool { return s.pipeline.BackendState().Failing(name) })
+	return paused
 }
 
 // mayBePrivate reports whether a backend is in another location and has never been reached
@@ -215,7 +205,7 @@ func (s *Server) failingBackends(l *snapshot.Live) (out []api.Problem) {
 			out = append(out, cannotProbe(name, why))
 		}
 		switch {
-		case v.Health != routing.Down && failing == 0, s.mayBePrivate(v.Target), s.inMaintenance(v.Target), isDisabled(l, name):
+		case v.Health != routing.Down && failing == 0, s.mayBePrivate(v.Target), isDisabled(l, name):
 		case v.Health == routing.Down:
 			state := fmt.Sprintf("is failing this gateway's health probes (%s)", v.Last.Reason)
 			if v.Last.OK() {

@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net/netip"
 	"slices"
 	"sync"
@@ -101,10 +102,10 @@ type Server struct {
 	mu        sync.Mutex
 	followed  *snapshot.Live
 	candidate *snapshot.Generation // see Try
+	paused    map[string]bool      // see pausedProbes
 
 	remote  atomic.Pointer[map[string]bool] // the backends in the plan's other locations, by name
 	failed  atomic.Pointer[map[string]bool] // those that none of their own gateways can use; see updateStandby
-	idle    atomic.Pointer[map[string]bool] // see snapshot.Folding.BackendsInMaintenance
 	reached sync.Map                        // has the healthprobe.TargetID of each backend that has passed a probe
 
 	verifier     *jwt.Verifier
@@ -270,7 +271,8 @@ func (s *Server) WatchLimits(f func()) limit.Forecast { return s.opts.Counters.R
 // apply updates the pipeline. The caller holds mu.
 func (s *Server) apply() {
 	l, g := s.followed, cmp.Or(s.candidate, s.followed.Generation)
-	if s.version != g.Service {
+	wasPaused := s.paused
+	if s.paused = s.pausedProbes(l); s.version != g.Service {
 		c := s.opts.PipelineConfig(g.Service)
 		if err := s.hosts.Follow(c); err != nil {
 			s.opts.Logger.Error("backend names not watched", "error", err)
@@ -291,8 +293,9 @@ func (s *Server) apply() {
 		s.RefreshKeys()
 		s.version = g.Service
 		s.opts.Counters.Wake()
+	} else if !maps.Equal(s.paused, wasPaused) && s.setProbes(probesOf(g.Service)) {
+		s.FollowProbes()
 	}
-	s.followMaintenance(l)
 	s.pipeline.BackendState().SetOverrides(backendOverrides(l))
 	s.pipeline.BackendState().SetFrozen(snapshot.Frozen(l.Outcome))
 	s.pipeline.SetCutOff(l.Active.WithoutMajority())

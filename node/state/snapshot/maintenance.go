@@ -61,22 +61,34 @@ func (f *Folding) BackendsInMaintenance() map[string]bool {
 	if !f.HasMaintenance() {
 		return nil
 	}
-	var paused, running configs.Uses
-	for _, id := range f.Service.Services {
-		to, uses := &paused, f.Service.Uses[id]
-		if f.MaintenanceOf(id) == nil {
-			to = &running
-		}
-		if len(f.GatewayLocations(id)) > 0 {
-			to.APIs, to.Listeners = append(to.APIs, uses.APIs...), append(to.Listeners, uses.Listeners...)
-		}
-	}
-	idle, used := f.backendsOf(paused), f.backendsOf(running)
+	idle, used := f.splitBackends(func(id routing.ProfileID) bool { return f.MaintenanceOf(id) != nil })
 	maps.DeleteFunc(idle, func(name string, _ bool) bool { return used[name] })
 	return idle
 }
 
-// backendsOf returns the backends and pools that some APIs and listeners can reach. It sorts uses.APIs.
+// SharedBackends lists the backends of a service that are also used by services that are not in maintenance.
+func (f *Folding) SharedBackends(service routing.ProfileID) []string {
+	own := f.backendsOf(f.Service.Uses[service])
+	_, used := f.splitBackends(func(id routing.ProfileID) bool { return id == service || f.MaintenanceOf(id) != nil })
+	return slices.DeleteFunc(slices.Clone(f.Index.Backends), func(name string) bool { return !own[name] || !used[name] })
+}
+
+// splitBackends returns the backends and pools of the services that match, and those of the others.
+func (g *Generation) splitBackends(match func(routing.ProfileID) bool) (matching, others map[string]bool) {
+	var in, out configs.Uses
+	for _, id := range g.Service.Services {
+		to, uses := &out, g.Service.Uses[id]
+		if match(id) {
+			to = &in
+		}
+		if len(g.GatewayLocations(id)) > 0 {
+			to.APIs, to.Listeners = append(to.APIs, uses.APIs...), append(to.Listeners, uses.Listeners...)
+		}
+	}
+	return g.backendsOf(in), g.backendsOf(out)
+}
+
+// backendsOf returns the backends and pools that some APIs and listeners can reach.
 func (g *Generation) backendsOf(uses configs.Uses) map[string]bool {
 	set, prefixes := map[string]bool{}, map[string]bool{} // prefixes of the names that policies compute
 	for _, i := range uses.Listeners {
@@ -84,8 +96,7 @@ func (g *Generation) backendsOf(uses configs.Uses) map[string]bool {
 			set[strings.ToLower(name)] = true
 		}
 	}
-	slices.Sort(uses.APIs)
-	for _, i := range slices.Compact(uses.APIs) {
+	for _, i := range slices.Compact(slices.Sorted(slices.Values(uses.APIs))) {
 		set[strings.ToLower(g.Service.APIs[i].Backend)] = true
 		for _, r := range referencesOf(&g.Service.APIs[i]) {
 			if r.Kind == policy.RefBackend && r.Computed {
