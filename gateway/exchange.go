@@ -38,6 +38,8 @@ type exchange struct {
 	signed  bool // see Options.IsHealthCheck; for a relayed request, the peer has checked it
 	probe   bool // the request is a health check of the plan
 
+	unlocated      bool // residency ignores the client's address
+	overShare      bool // the service has reached its share, so this gateway is full for it
 	holdsShare     bool // takeShare has counted the request
 	holdsProbeSlot bool
 	awaited        bool // counted in Gateway.awaited
@@ -53,9 +55,7 @@ type exchange struct {
 	vouched     []string                                             // the headers that a trusted proxy has set
 	route       Route
 	rules       *clientrules.Rules // nil for a relayed request
-	unlocated   bool               // residency ignores the client's address
 	gate        Gate               // nil if the request is not steered
-	overShare   bool               // the service has reached its share, so this gateway is full for it
 	service     *fairshare.Service
 
 	// Set while the request is forwarded.

@@ -133,7 +133,7 @@ func (x *exchange) dispatch() bool {
 	case x.arrival.Relayed:
 		x.outcome = stats.OutcomeRelayedIn
 		x.serveLocal()
-	case action == disposition.Refuse && x.route.Refusal() == ReasonMaintenance:
+	case x.route.Maintenance != nil && x.route.Refusal() == ReasonMaintenance:
 		x.sendMaintenancePage()
 	case action == disposition.Refuse:
 		x.refuse(x.route.Refusal())

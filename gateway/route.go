@@ -38,8 +38,8 @@ type Route struct {
 	Nodes    []string
 	OffSince time.Time     // for a late request, when the location was disabled; zero if unknown
 	TTL      time.Duration // TTL of the DNS answers for the host
-	Page     []byte        // for a service in maintenance, its own page, if it has one
-	Until    time.Time     // when that maintenance expires
+	// Maintenance is set if the service of the host is in maintenance.
+	Maintenance *Maintenance
 	// Activity is set by Gateway.WithActivity if only one location is active. Location and Nodes then
 	// are the other gateways that serve the host.
 	Activity Activity

@@ -20,7 +20,6 @@ type Record struct {
 	Attempts    int            // total over all backends
 	Breaker     string         // why a circuit breaker rejected the request or tripped; empty if neither happened
 	Reason      string         // Meridian-Reason of a response that the gateway generated; otherwise empty
-	Generated   bool           // a policy or the cache has produced the response, not a backend
 	Cache       string         // result of the response cache; empty if the request did not reach it
 	BackendTime time.Duration  // time until the response headers of the last attempt
 
@@ -38,6 +37,8 @@ type Record struct {
 
 	Client Client // set by the gateway
 	Pinned bool   // the client's connection has pinned backend connections; set by the gateway for earlier requests, and by the code that pins one
+
+	Generated bool // a policy or the cache has produced the response, not a backend
 
 	Service *fairshare.Service // set by the gateway
 }

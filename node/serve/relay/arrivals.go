@@ -21,7 +21,8 @@ func (rt *Router) Arrive(host string, client netip.Addr) (r gateway.Route) {
 	}
 	facts := rt.nodeFacts(l) | rt.locationFacts(l, host, client)
 	if m := l.MaintenanceAt(host); m != nil {
-		facts, r.Page, r.Until = facts|disposition.Maintenance, m.Page, l.Folded.Add(m.By.Left())
+		facts |= disposition.Maintenance
+		r.Maintenance = &gateway.Maintenance{Page: m.Page, Until: l.Folded.Add(m.By.Left())}
 	}
 	r.Decision = disposition.Decide(facts, func() disposition.Facts { return rt.followDNS(l, host, client, facts, &r) })
 	if r.Action == disposition.Refuse {
