@@ -78,6 +78,10 @@ type FreezeOrder struct {
 	Reason string `json:"reason" minLength:"1" maxLength:"1024"`
 }
 
+// MaxPage is the size in bytes of the largest maintenance page. It fits into the detail of an override in
+// base64, and into a request even if JSON escapes every byte.
+const MaxPage = 10000
+
 // Maintenance is a request to put a service into maintenance.
 type Maintenance struct {
 	For    string `json:"for" minLength:"1" maxLength:"32" doc:"Duration of the maintenance, such as 30m or PT30M" example:"30m"`

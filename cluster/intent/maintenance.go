@@ -2,10 +2,6 @@ package intent
 
 import "encoding/json"
 
-// MaxPage is the size in bytes of the largest maintenance page. It fits into MaxDetail in base64, and into
-// a request to the admin API even if JSON escapes every byte.
-const MaxPage = 10000
-
 // maintenanceDetail is the Detail field of a Maintenance override.
 type maintenanceDetail struct {
 	Page []byte `json:"page"`

@@ -10,7 +10,6 @@ import (
 
 	"meridian/admin/api"
 	"meridian/admin/client"
-	"meridian/cluster/intent"
 	"meridian/internal/text/textfile"
 )
 
@@ -45,7 +44,7 @@ func readPage(file string) (string, error) {
 	if file == "" {
 		return "", nil
 	}
-	page, err := textfile.ReadGiven(file, intent.MaxPage)
+	page, err := textfile.ReadGiven(file, api.MaxPage)
 	if err != nil {
 		return "", err
 	}

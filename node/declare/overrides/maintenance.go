@@ -12,9 +12,9 @@ import (
 // pageDetail returns the detail of a command that starts maintenance. Without a new page, an
 // extension keeps the current one.
 func (o *Overrides) pageDetail(c intent.Command, page string) (json.RawMessage, error) {
-	if len(page) > intent.MaxPage {
+	if len(page) > api.MaxPage {
 		return nil, api.Errorf(api.Invalid, "page: has %d bytes, and the limit is %d. Load images and styles from another host",
-			len(page), intent.MaxPage)
+			len(page), api.MaxPage)
 	}
 	if page != "" {
 		return intent.PageDetail(page), nil

@@ -196,6 +196,8 @@ func TestTraceAgreesWithRequest(t *testing.T) {
 		{disposition.Disabled | disposition.AnswerNoMatch, 0, "503 no_match", "503 no_match"},
 		{disposition.Disabled | disposition.AnswerEmpty, 0, unavailable, unavailable},
 		{late | disposition.Loss, 0, "503 drill_loss", "503 drill_loss"},
+		{disposition.Maintenance, 0, "503 maintenance", "503 maintenance"},
+		{late | disposition.Maintenance, 0, "503 maintenance", "503 maintenance"},
 		{late | disposition.Stopping, 0, "far", unavailable},
 		{late | disposition.Unassigned, 0, "far", unavailable},
 		{disposition.Outside | disposition.AnswerElsewhere, 0, "far", unavailable},
