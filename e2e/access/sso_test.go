@@ -92,7 +92,7 @@ func (c *ssoCluster) checkNamedChanges(t *testing.T, laptop, remote userCLI) {
 	}
 	laptop.can(at, "profile set www ttl=4")
 	laptop.can(at, "plan history", alice)
-	laptop.cannot(at, "plan apply "+c.dir+"/wider.yaml", "can only remove rules and providers")
+	laptop.cannot(at, "plan apply --overwrite=access "+c.dir+"/wider.yaml", "can only remove rules and providers")
 	laptop.can(at, "audit", "from-dashboard") // which another node has recorded
 	laptop.can(at, "drill start japaneast --for 5m")
 	c.newUserCLI(t).can(c.eu.socket, "drill abort")

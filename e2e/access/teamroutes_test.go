@@ -86,6 +86,8 @@ POST /v1/plan/undo {"change":"1","reason":"test","bypass":["lockout"]}
 GET /v1/profiles/shop
 PATCH /v1/profiles/shop {"profileStatus":"Disabled"}
 PATCH /v1/profiles/shop/activation {"location":"westus2"}
+PUT /v1/profiles/shop/maintenance {"for":"5m","reason":"test"}
+DELETE /v1/profiles/shop/maintenance
 POST /v1/profiles/shop/switchover {"location":"westus2"}
 POST /v1/profiles/shop/release {"location":"westus2"}
 PATCH /v1/profiles/shop/endpoints/us {"endpointStatus":"Disabled"}

@@ -5,6 +5,7 @@ package cluster
 import (
 	"fmt"
 	"net/http"
+	"os"
 	"strings"
 	"sync"
 	"syscall"
@@ -61,6 +62,16 @@ func serving(t *testing.T, within time.Duration, mark string, regions ...*harnes
 	return time.Since(begin)
 }
 
+// awaitSource waits until a region has saved the marked document as the latest one of its source. It is copied
+// in the background, and without it a promoted node takes the next document for that of another writer.
+func awaitSource(t *testing.T, r *harness.Region, mark string) {
+	t.Helper()
+	hosttest.Eventually(t, harness.ConvergeTime, r.Name+" saving the document "+mark, func() (bool, string) {
+		saved, err := os.ReadFile(r.Path("state/sources.current"))
+		return strings.Contains(string(saved), mark), fmt.Sprint(err)
+	})
+}
+
 // TestPrimaryDead kills the primary. Plan changes are refused with a reason, but DNS, gateways and
 // overrides keep working. A region that starts alone serves immediately from its disk. After a
 // promotion, the old primary steps down when it returns.
@@ -70,6 +81,7 @@ func TestPrimaryDead(t *testing.T) {
 	one, two, three := c.Regions[0], c.Regions[1], c.Regions[2]
 	two.MustPut(t, markedPlan(c, "first"))
 	serving(t, harness.ConvergeTime, "first", c.Regions...)
+	awaitSource(t, two, "first")
 
 	one.Kill()
 	_, err := two.Put(t, markedPlan(c, "refused"))
@@ -208,6 +220,7 @@ func TestSuspendedPrimary(t *testing.T) {
 	one, two, three := c.Regions[0], c.Regions[1], c.Regions[2]
 	s := watchSerials(t, c.Regions)
 	one.MustPut(t, markedPlan(c, "before"))
+	awaitSource(t, two, "before")
 	version := planState(t, one).Version.Text
 	late := make(chan error, 1)
 	go func() { // in progress when the primary is suspended

@@ -86,7 +86,7 @@ func (fo *Follower) applyHead(ctx context.Context, h planhead.Head) error {
 	_ = fo.o.Heads.Any.Save() // first, so that after a crash this node knows who wrote its plan
 	fo.history.Record(before.GenerationOrNil(), g, h)
 	fo.activator.activate(before, g)
-	fo.file.merger.sources.Wake()
+	fo.file.merger.sources.FollowPlan()
 	return nil
 }
 

@@ -31,6 +31,9 @@ const (
 
 	syncInterval, syncPause, syncTimeout = 30 * time.Second, 250 * time.Millisecond, 5 * time.Second
 
+	// recordTime is how long a busy primary may take to activate a plan that it has published.
+	recordTime = 2 * time.Second
+
 	callSources rpc.Method[request, List] = "plan.sources"
 )
 
@@ -170,6 +173,13 @@ func (st *Store) Start() {
 
 // Wake says that the list may have changed, here or at the primary.
 func (st *Store) Wake() { lifecycle.Signal(st.wake) }
+
+// FollowPlan says that this node has applied a plan of the primary. It asks twice, because the primary
+// records the source only after it has activated the plan itself.
+func (st *Store) FollowPlan() {
+	st.Wake()
+	time.AfterFunc(recordTime, st.Wake)
+}
 
 // List returns the present list.
 func (st *Store) List() *List { return st.list.Load() }
