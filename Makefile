@@ -18,8 +18,9 @@ DIST     ?= dist
 # The CPU profile with which package optimizes its binaries. PGO=off saves compiling every package again.
 PGO      ?= packaging/meridian.pgo
 
-# With a number in SAMPLE, disaster, e2e-worlds and simulate run one fifth of their slow cases, and
-# disaster shortens its times. Any five consecutive numbers cover all cases.
+# With a number in SAMPLE, disaster, e2e-worlds, race and simulate run one fifth of their slow cases, and
+# disaster shortens its times. Any five consecutive numbers cover all cases, except that race also takes
+# only a third of its packages, and needs fifteen.
 SAMPLE   ?=
 
 # With LONG=1, as in check, unit and test also run the long simulations and the load tests.
@@ -49,7 +50,7 @@ job_tests = ^(TestDelegateZone|TestDisableAndEnable|TestDrill|TestExternalDNSRec
 
 external_dns = sigs.k8s.io/external-dns@v0.21.0
 external_dns_dir = $(TOOLS)/$(notdir $(external_dns))
-e2e_flags = -count=1 -vet=off $(shuffle) -parallel=6 -timeout=30m
+e2e_flags = -count=1 -vet=off $(shuffle) -parallel=6 -timeout=45m
 
 # Go does not cache the results of shuffled tests.
 shuffle = $(if $(CI),-shuffle=on)
@@ -59,7 +60,7 @@ sequential  = admin/api cluster/intent.* cmd/meridian/zoneexport configs.* gatew
 sequential += gateway/(headers|wire/grpcwire|wire/urlpath) internal/(arch|autoscale|dnssec|licenses|network/dnswire.*|storage/secret)
 sequential += internal/text/(calendar|duration|shorten|textfile/.*) node/(state/election|decide/application|declare/plans/(resource|scope))
 sequential += routing routing/(forecast.*|geo/gen|geo/internal/compact|geo/rtt|steering)
-race_packages = $$(grep -vxE $(sequential:%=-e 'meridian/%') <<< "$(unit_packages)")
+race_packages = $$(grep -vxE $(sequential:%=-e 'meridian/%') <<< "$(unit_packages)" $(if $(SAMPLE),| awk '(NR + $(SAMPLE)) % 3 == 0'))
 
 # The race detector leaves out the standard library's public-key arithmetic. When that is instrumented, TLS
 # handshakes between nodes time out on a busy machine, and their retries make it even busier.
@@ -78,7 +79,7 @@ compile = list -export -deps -test -f '{{/* no output */}}'
 
 .PHONY: help build install package terraform-provider demo test check compile-provider compile-race lint fmt unit race
 .PHONY: fuzz simulate worlds workloads exercises standby-worlds e2e e2e-jobs e2e-rest disaster e2e-worlds
-.PHONY: change-worlds e2e-kubernetes release pgo bench generate notices tools clean
+.PHONY: playbook-worlds change-worlds e2e-kubernetes release pgo bench generate notices tools clean
 .PHONY: need-go need-binary need-package need-lint need-race need-e2e need-e2e-kubernetes need-bench need-npm
 
 help: ## list the targets
@@ -118,7 +119,7 @@ test: unit e2e-jobs ## run the quick unit tests and the main end-to-end tests; n
 # The end-to-end tests mostly wait. Work that has no real-time limits uses the CPU meanwhile.
 check: need-lint need-race need-e2e $(TOOLS)/gotestsum ## run the linters and all tests except e2e-kubernetes, with a sample of the slowest
 	@echo 'The sample of slow tests is SAMPLE=$(SAMPLE)'
-	@.ci/stages test idle:compile-provider,lint,simulate,compile-race disaster e2e-rest e2e-worlds wait race fuzz
+	@.ci/stages idle:compile-race test idle:compile-provider,lint,simulate disaster e2e-rest e2e-worlds wait race fuzz
 
 check: export LONG = 1
 
@@ -158,7 +159,7 @@ longest_first = meridian/node/nodetest/simulation meridian/cmd/meridian/demo
 unit: longest_first += meridian/node/nodetest/integration
 unit: need-go $(TOOLS)/gotestsum ## run the unit tests; LONG=1 adds the long ones
 	@echo 'compiling and testing: with an empty build cache, the first results take a few minutes'
-	$(gotestsum) --hide-summary=skipped $(go_test) $(unit_flags) -timeout=20m $(if $(filter 1,$(LONG)),,-short) $(longest_first) $(unit_packages)
+	$(gotestsum) --hide-summary=skipped $(go_test) $(unit_flags) -timeout=30m $(if $(filter 1,$(LONG)),,-short) $(longest_first) $(unit_packages)
 
 # With the race detector, the tests of whole nodes can take 25 minutes on two slow cores.
 race: need-race $(TOOLS)/gotestsum ## run the unit tests of concurrent code with the race detector
@@ -171,11 +172,12 @@ node_simulation = ./node/nodetest/simulation
 # Usage: $(call seeds,COUNT). Selects the seeds from 1 to COUNT, or the fifth of them that SAMPLE names.
 seeds = $(if $(SAMPLE),-seed $$((1 + $(SAMPLE) % 5 * $1 / 5)) -seeds $$(($1 / 5)),-seeds $1)
 
-simulate: need-go $(TOOLS)/gotestsum ## run both cluster simulations and the generated worlds with 200 seeds, 60 worlds with traffic and 30 exercises
+simulate: need-go $(TOOLS)/gotestsum ## run both cluster simulations and the generated worlds with 200 seeds, 60 worlds with traffic, 30 exercises and 40 playbook runs
 	$(simulation) -p=1 ./cluster $(node_simulation) -run '^(TestSimulation|TestWorlds)$$' $(call seeds,200)
 	$(simulation) $(node_simulation) -run '^TestWorkloads$$' $(call seeds,20)
 	$(simulation) $(node_simulation) -run '^TestExercises$$' $(call seeds,30)
 	$(simulation) $(node_simulation) -run '^TestTransparent$$' $(call seeds,40)
+	$(simulation) $(node_simulation) -run '^TestPlaybookWorlds$$' $(call seeds,40)
 
 worlds: need-go $(TOOLS)/gotestsum ## run 5,000 generated worlds on fake time
 	$(simulation) $(node_simulation) -run '^TestWorlds$$' $(call seeds,5000)
@@ -188,6 +190,9 @@ exercises: need-go $(TOOLS)/gotestsum ## run 500 generated worlds with a drill o
 
 standby-worlds: need-go $(TOOLS)/gotestsum ## run 500 generated worlds with singleActive on fake time
 	$(simulation) $(node_simulation) -run '^TestStandbyWorlds$$' $(call seeds,500)
+
+playbook-worlds: need-go $(TOOLS)/gotestsum ## interrupt a playbook with every fault at every step, three times, on fake time
+	$(simulation) $(node_simulation) -run '^TestPlaybookWorlds$$' $(call seeds,534)
 
 change-worlds: need-go $(TOOLS)/gotestsum ## run 500 generated worlds with plan changes, and 200 good changes on noisy traffic
 	$(simulation) $(node_simulation) -run '^TestChangeWorlds$$' $(call seeds,500)
@@ -222,16 +227,17 @@ e2e-kubernetes: need-e2e-kubernetes $(external_dns_dir)/external-dns $(if $(MERI
 
 bench: need-bench build ## run the benchmarks of docs/reference/performance.md
 	e2e/bench/run -rounds 5 -duration 300ms
-	e2e/bench/run -dnssec -rounds 5 -duration 500ms
-	e2e/bench/run -flood -duration 10s
 	e2e/bench/size
 	e2e/bench/gateway/run
 	e2e/bench/gateway/run -workloads http -idle 8000
+	e2e/bench/services
+	e2e/bench/run -dnssec -rounds 5 -duration 500ms
+	e2e/bench/run -flood -duration 10s
 	e2e/bench/gateway/run -protected -rounds 15 -duration 300ms
 	e2e/bench/l4/run -rounds 5 -duration 300ms
-	e2e/bench/services
 	e2e/bench/subscriptions
 	e2e/bench/idle 10 30
+	e2e/bench/idle-services
 
 generate: need-npm ## regenerate the generated files
 	$(GO) generate ./...

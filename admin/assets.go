@@ -5,9 +5,9 @@ import (
 	"compress/gzip"
 	"crypto/sha256"
 	"fmt"
-	"maps"
 	"net/http"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -55,10 +55,17 @@ func gzipped(plain []byte) []byte {
 	return packed.Bytes()
 }
 
-// named lists the files whose names end in the given suffix.
-func (f files) named(ending string) []string {
-	isOther := func(name string) bool { return !strings.HasSuffix(name, ending) }
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(f)), isOther)
+// modules lists a script and those that it imports, directly or not, before it can run.
+func (f files) modules(entry string) []string {
+	imports, names := regexp.MustCompile(`from "\./([^"]+)"`), []string{entry}
+	for i := 0; i < len(names); i++ {
+		for _, match := range imports.FindAllSubmatch(f[names[i]].plain, -1) {
+			if name := string(match[1]); !slices.Contains(names, name) {
+				names = append(names, name)
+			}
+		}
+	}
+	return names
 }
 
 // ServeHTTP implements http.Handler.

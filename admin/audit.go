@@ -26,6 +26,7 @@ import (
 // Operation names for entries that describe the log itself.
 const (
 	auditGap       = "audit_gap"       // entries could not be written
+	auditSkipped   = "audit_skipped"   // rejected requests were not logged, and no other entry has reported them
 	auditPruned    = "audit_pruned"    // the oldest file was removed, to make room
 	auditTruncated = "audit_truncated" // the end of the log was missing when the node started
 )
@@ -68,6 +69,10 @@ type AuditLog struct {
 	head    api.AuditHead // last entry on disk
 	dropped uint64        // entries that did not fit into pending
 	copier  AuditCopier   // may be nil
+
+	skipped      uint64      // rejected requests that no entry has reported yet
+	skipTimer    *time.Timer // runs reportSkipped; nil unless it is waiting
+	skipReported time.Time   // when reportSkipped last wrote an entry
 
 	commit sync.Mutex // held while writing; guards the fields below
 	out    auditWriter
@@ -113,7 +118,7 @@ const (
 // Append numbers, chains and writes an entry. Concurrent callers share one fsync. After
 // auditWait it returns an error, and the entry is written when the disk responds. If the
 // entry records a change, Append also waits for the AuditCopier.
-// Rejected requests and dry runs do not wait for their copy.
+// Rejected requests and notes do not wait for their copy.
 func (l *AuditLog) Append(e api.AuditEntry) error {
 	bound(&e)
 	e.Node = l.o.Node
@@ -128,6 +133,7 @@ func (l *AuditLog) Append(e api.AuditEntry) error {
 		l.mu.Unlock()
 		return errAuditSlow
 	}
+	e.Skipped, l.skipped = l.skipped, 0
 	b.entries = append(b.entries, e)
 	l.mu.Unlock()
 	err := errAuditSlow
@@ -137,10 +143,46 @@ func (l *AuditLog) Append(e api.AuditEntry) error {
 	case <-time.After(auditWait):
 		l.copyUnwritten([]api.AuditEntry{e})
 	}
-	if copier != nil && e.Outcome != "refused" && !e.DryRun {
+	if copier != nil && e.Outcome != "refused" && e.Outcome != "note" {
 		copier.Await()
 	}
 	return err
+}
+
+// Skipped requests get an entry of their own after skipDelay, but at most one in each skipInterval.
+const (
+	skipDelay    = 5 * time.Second
+	skipInterval = time.Hour
+)
+
+// Skip counts a rejected request that is not logged. The next entry carries the count.
+func (l *AuditLog) Skip() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.skipped++
+	if l.skipTimer == nil {
+		l.skipTimer = time.AfterFunc(max(skipDelay, time.Until(l.skipReported.Add(skipInterval))), l.reportSkipped)
+	}
+}
+
+// reportSkipped writes an entry for the skipped requests, unless another entry has reported them.
+func (l *AuditLog) reportSkipped() {
+	l.mu.Lock()
+	if l.skipTimer != nil {
+		l.skipTimer.Stop()
+		l.skipTimer = nil
+	}
+	due := l.skipped > 0
+	if due {
+		l.skipReported = time.Now()
+	}
+	l.mu.Unlock()
+	if due {
+		_ = l.Append(api.AuditEntry{ // a failure is reported as a gap
+			At: time.Now().UTC(), Operation: auditSkipped, Outcome: "note",
+			Note: "rejected requests were not logged because of rate limiting",
+		})
+	}
 }
 
 // flush commits the pending entries.
@@ -223,18 +265,21 @@ func (g *auditLoss) entries(node string) []api.AuditEntry {
 // log writes an entry to the node's log.
 func (l *AuditLog) log(e *api.AuditEntry) {
 	l.o.Logger.Info("audit", "seq", e.Seq, "principal", e.Principal, "operation", e.Operation, "path", e.Path,
-		"status", e.Status, "outcome", e.Outcome, "reason", e.Reason, "hash", e.Hash)
+		"status", e.Status, "outcome", e.Outcome, "reason", e.Reason, "skipped", e.Skipped, "hash", e.Hash)
 }
 
-// Head returns the last entry on disk and the number of entries lost since then.
+// Head returns the last entry on disk and the number of entries lost or skipped since then.
 func (l *AuditLog) Head() api.AuditHead {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.head
+	head := l.head
+	head.Skipped = l.skipped
+	return head
 }
 
 // Close closes the files. Later calls to Append fail.
 func (l *AuditLog) Close() error {
+	l.reportSkipped()
 	l.mu.Lock()
 	b := l.pending
 	l.mu.Unlock()
@@ -354,6 +399,7 @@ func (l *AuditLog) List(after uint64, limit int) (api.Audit, error) {
 	if len(files) > 0 {
 		out.Oldest = files[0]
 	}
+	out.More = out.Head.Seq > max(after+1, out.Oldest)-1+uint64(limit)
 	if after == 0 && out.Head.Seq > uint64(limit) {
 		after = out.Head.Seq - uint64(limit)
 	}
@@ -403,6 +449,7 @@ func (r *routes) addAudit() {
 	add(r, spec{
 		method: http.MethodGet, path: "/v1/audit", id: "listAudit", summary: "List audit log entries", role: api.Operator,
 		detail: "Returns this node's audit log, oldest first. It records every change that was requested from this node, and a rate-limited sample of rejected requests. " +
+			"Dry runs and other previews are recorded only if access is denied. " +
 			"Each entry contains the hash of the previous one. Use meridian audit verify to check the files.",
 	}, func(_ context.Context, in *auditInput) (api.Audit, error) {
 		if r.audit == nil {

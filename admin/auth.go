@@ -68,8 +68,8 @@ func (g *gate) waysIn(c *caller) string {
 
 func (g *gate) clientCAs() bool { return g.certificates != nil && g.certificates.files.ClientCAs != "" }
 
-// identify returns the principal of a request. On the unix socket it uses the peer's
-// credentials. Otherwise it uses a bearer token, a session or a client certificate,
+// identify returns the principal of a request. On the unix socket it uses a bearer token or the
+// peer's credentials. Otherwise it uses a bearer token, a session or a client certificate,
 // whichever is found first. A caller without credentials is an admin if authentication
 // is not required, and the zero Principal if it is. Invalid credentials are an error.
 func (g *gate) identify(r *http.Request) (Principal, error) {

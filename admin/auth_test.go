@@ -111,9 +111,9 @@ func TestSocketOutlivesTheTokens(t *testing.T) {
 	}
 }
 
-func TestSocketAppliesOnlyLimitedTokens(t *testing.T) {
+func TestSocketAppliesTokens(t *testing.T) {
 	f := start(t, func(o *admin.Options) { o.Authenticator = withTokens() })
-	for token, want := range map[string]int{"team-token": 403, "viewer-token": 200, "stale": 200} {
+	for token, want := range map[string]int{"team-token": 403, "viewer-token": 403, "operator-token": 200, "stale": 401} {
 		r := f.request(t, "POST", "/v1/zone/check")
 		r.Header.Set("Authorization", "Bearer "+token)
 		resp, err := f.unixClient().Do(r)

@@ -56,6 +56,6 @@ func (r *routes) scalings(_ context.Context, in *scalingsInput) (out api.Scaling
 	}
 	out.Scalings, err = r.sources.Autoscale.Scalings(location)
 	slices.SortStableFunc(out.Scalings, func(a, b api.Scaling) int { return cmp.Or(b.At.Compare(a.At), cmp.Compare(a.Location, b.Location)) })
-	out.Scalings = out.Scalings[:min(in.Limit, len(out.Scalings))]
+	out.Scalings, out.Page = firstPage(out.Scalings, in.Limit)
 	return out, err
 }

@@ -66,6 +66,7 @@ type visit struct {
 	revoked   func() bool    // reports whether the credentials no longer give that principal; may be nil
 	ownHost   string         // see gate.ownHost; set only for the steps of a sign-in
 	operation string         // API operation; empty until the mux has matched one
+	preview   bool           // the operation changes nothing, although its method is not GET
 	refused   api.Kind       // why the guard rejected the request; empty if it did not
 	audit     api.AuditEntry // fields that only the handler can fill
 }

@@ -25,8 +25,9 @@ func (r *routes) addChanges() {
 		limited: filtered,
 	}, func(ctx context.Context, in *limitInput) (api.Changes, error) {
 		all, err := r.sources.Changes.Changes(ctx, limitBeforeFilter(ctx, in.Limit))
-		all, _ = listed(all, in.Limit, func(c *api.Change) bool { return r.seesChange(ctx, c) })
-		return api.Changes{Changes: all}, err
+		all, _ = listed(all, 0, func(c *api.Change) bool { return r.seesChange(ctx, c) })
+		all, page := firstPage(all, in.Limit)
+		return api.Changes{Changes: all, Page: page}, err
 	})
 	order(r, spec{
 		method: http.MethodGet, path: "/v1/changes/{id}", id: "getChange", summary: "Get a change and the nodes that have applied it",

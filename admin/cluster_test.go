@@ -28,7 +28,7 @@ func clusterSources(s admin.Sources, c *fakeCluster) admin.Sources {
 		return out, err
 	}
 	s.Nodes, s.Cluster, s.Secrets, s.Tokens, s.Drills, s.Reports, s.Matrix = c, c, c, c, c, c, c
-	s.Subscriptions, s.Resources = c, c
+	s.Subscriptions, s.Resources, s.Playbooks = c, c, c
 	s.Backends, s.Requests, s.Autoscale, s.Forecasts = c, c, c, c
 	s.Certificates, s.DNSSEC, s.Listeners, s.Records, s.Notified = c, c, c, c, c
 	s.Cache, s.Backup = c, c
@@ -221,7 +221,20 @@ func (c *fakeCluster) DeleteToken(ctx context.Context, name string, t api.Change
 }
 
 func (c *fakeCluster) StartDrill(ctx context.Context, o api.DrillOrder, t api.ChangeOptions) (api.Change, error) {
+	if o.Playbook != "" {
+		return c.take(ctx, t, "rehearse %s", o.Playbook)
+	}
 	return c.take(ctx, t, "drill %s %s for %s, %d signals", o.Location, o.Mode, o.For, len(o.Abort)+len(o.Block))
+}
+
+func (c *fakeCluster) FailOver(ctx context.Context, name, location string, t api.ChangeOptions) (api.Change, error) {
+	return c.take(ctx, t, "fail over %s from %q, reason %q", name, location, t.Reason)
+}
+
+func (c *fakeCluster) ContinueDrill(
+	ctx context.Context, id string, o api.DrillContinuation, t api.ChangeOptions,
+) (api.Change, error) {
+	return c.take(ctx, t, "%s step %d of %s, reason %q", o.Action, o.Step, id, t.Reason)
 }
 
 func (c *fakeCluster) AbortDrill(ctx context.Context, id string, t api.ChangeOptions) (api.Change, error) {
@@ -243,7 +256,7 @@ func (c *fakeCluster) Drill(_ context.Context, id string) (api.Drill, error) {
 	}, nil
 }
 
-func (c *fakeCluster) DrillReport(_ context.Context, id, format string) (api.DrillReport, error) {
+func (c *fakeCluster) DrillReport(_ context.Context, id, format string, _ func(*api.Event) bool) (api.DrillReport, error) {
 	kinds := map[string]string{"json": "application/json", "markdown": "text/markdown; charset=utf-8", "html": "text/html; charset=utf-8"}
 	return api.DrillReport{ContentType: kinds[format], Body: []byte(`{"drill":"` + id + `"}`)}, nil
 }

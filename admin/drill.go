@@ -47,7 +47,11 @@ func (r *routes) addDrills() {
 		detail:  "Takes a location out of service for a limited time and measures the effect. The response includes the findings of the checks that run first. If a check fails, the status is 409 unless force is set. If receiving locations are scaled first, the call waits up to timeout for their gateways. With dryRun, only the checks run.",
 	}, func(in *orderOf[api.DrillOrder]) ordered[api.Change] {
 		in.Body.Location = r.sources.Names.LocationID(in.Body.Location)
-		return ordered[api.Change]{"location/" + in.Body.Location, in.Body.Reason, in.Body.Bypass, func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
+		target := "location/" + in.Body.Location
+		if in.Body.Playbook != "" {
+			target = "playbook/" + in.Body.Playbook
+		}
+		return ordered[api.Change]{target, in.Body.Reason, in.Body.Bypass, func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
 			if err := cmp.Or(r.authorizeDrill(ctx, &in.Body), checkDrill(&in.Body)); err != nil {
 				return api.Change{}, err
 			}
@@ -61,7 +65,40 @@ func (r *routes) addDrills() {
 	}, func(in *abortDrillInput) ordered[api.Change] {
 		return ordered[api.Change]{"drill/" + in.ID, orNone(in.Body).Reason, nil, withArg(drills.AbortDrill, in.ID)}
 	})
+	r.addPlaybooks()
 	r.addReports()
+}
+
+type failOverInput struct {
+	MutationParams
+	Name string `path:"name" minLength:"1" maxLength:"63"`
+	Body *api.FailoverOrder
+}
+
+type continueDrillInput struct {
+	MutationParams
+	DrillPath
+	Body api.DrillContinuation
+}
+
+func (r *routes) addPlaybooks() {
+	playbooks := r.sources.Playbooks
+	order(r, spec{
+		method: http.MethodPost, path: "/v1/playbooks/{name}/failover", id: "failOver", role: api.Operator,
+		summary: "Run a playbook in a real loss",
+		detail: "Starts the steps, and disables the location after them. The response names the run, which is listed " +
+			"with the drills. With dryRun, the findings say what would fail now.",
+	}, func(in *failOverInput) ordered[api.Change] {
+		o := orNone(in.Body)
+		do := withArgs(playbooks.FailOver, in.Name, r.sources.Names.LocationID(o.Location))
+		return ordered[api.Change]{"playbook/" + in.Name, o.Reason, o.Bypass, do}
+	})
+	order(r, spec{
+		method: http.MethodPost, path: "/v1/drills/{id}/continue", id: "continueDrill", role: api.Operator,
+		summary: "Continue the run of a playbook", detail: "The node that accepts the request executes the next steps.",
+	}, func(in *continueDrillInput) ordered[api.Change] {
+		return ordered[api.Change]{"drill/" + in.ID, in.Body.Reason, in.Body.Bypass, withArgs(playbooks.ContinueDrill, in.ID, in.Body)}
+	})
 }
 
 func (r *routes) addReports() {
@@ -83,14 +120,14 @@ func (r *routes) addReports() {
 		limited:   ownerOf("drill/{id}"),
 		responses: reportResponses(),
 	}, func(ctx context.Context, in *drillReportInput) (*rawAnswer, error) {
-		d, err := reports.DrillReport(ctx, in.ID, in.Format)
+		d, err := reports.DrillReport(ctx, in.ID, in.Format, r.visibleEvents(ctx))
 		return &rawAnswer{ContentType: d.ContentType, Body: d.Body}, err
 	})
 }
 
 // checkDrill validates a request to start a drill.
 func checkDrill(o *api.DrillOrder) error {
-	if _, err := parseLease(o.For); err != nil {
+	if err := checkDrillSubject(o); err != nil {
 		return err
 	}
 	if o.Share != "" {
@@ -106,6 +143,19 @@ func checkDrill(o *api.DrillOrder) error {
 		}
 	}
 	return nil
+}
+
+func checkDrillSubject(o *api.DrillOrder) error {
+	switch {
+	case o.Playbook != "" && (o.For+o.Share+o.Profile != "" || cmp.Or(o.Mode, "drain") != "drain"):
+		return api.Errorf(api.Invalid, "playbook cannot be used with for, share, profile or a mode other than drain")
+	case o.Playbook != "":
+		return nil
+	case o.Location == "" || o.For == "":
+		return api.Errorf(api.Invalid, "location and for are required, unless playbook is set")
+	}
+	_, err := parseLease(o.For)
+	return err
 }
 
 func checkSignal(s *api.DrillSignal) error {

@@ -32,6 +32,7 @@ type eventsInput struct {
 	Until    time.Time `query:"until" doc:"Return only the events at or before this time"`
 	Profile  string    `query:"profile" maxLength:"253" doc:"Return only the events that concern this profile"`
 	Location string    `query:"location" maxLength:"253" doc:"Return only the events that concern this location"`
+	Type     string    `query:"type" enum:"failure,recovery,change,other" doc:"Return only the events of this type"`
 }
 
 // start returns the id after which events are requested.
@@ -51,7 +52,9 @@ func (r *routes) addEvents() {
 
 // eventQuery validates the filters, and converts names to their canonical form.
 func (r *routes) eventQuery(in *eventsInput) (api.EventQuery, error) {
-	q := api.EventQuery{Since: in.Since, Until: in.Until, Profile: in.Profile, Location: in.Location, Limit: in.Limit}
+	q := api.EventQuery{
+		Since: in.Since, Until: in.Until, Profile: in.Profile, Location: in.Location, Type: in.Type, Limit: in.Limit,
+	}
 	if !q.Covers(q.Since) {
 		return q, api.Errorf(api.Invalid, "since (%s) must not be after until (%s)", q.Since.Format(time.RFC3339), q.Until.Format(time.RFC3339))
 	}
@@ -67,7 +70,7 @@ func (r *routes) eventQuery(in *eventsInput) (api.EventQuery, error) {
 // matchingEvents filters events from the node's log.
 func (r *routes) matchingEvents(ctx context.Context, q api.EventQuery, all []api.Event) []api.Event {
 	if q.Filtered() {
-		all, _ = listed(all, len(all), func(e *api.Event) bool { return r.sources.Timeline.Matches(q, *e) })
+		all, _ = listed(all, 0, func(e *api.Event) bool { return r.sources.Timeline.Matches(q, *e) })
 	}
 	return r.ownEvents(ctx, all)
 }
@@ -76,13 +79,13 @@ func (r *routes) listEvents(ctx context.Context, in *eventsInput, q api.EventQue
 	if in.start() == "" && (in.Timeline || q.Filtered()) {
 		return r.ownTimeline(ctx, q)
 	}
-	limit := in.Limit
+	limit := in.Limit + 1
 	if isLimited(ctx) || q.Filtered() { // a page without matches would look like the end of the list
 		limit = math.MaxInt
 	}
 	events, lost := r.sources.Events.Since(in.start(), limit)
-	events = r.matchingEvents(ctx, q, events)
-	return api.Events{Events: events[:min(len(events), in.Limit)], Lost: lost}, nil
+	events, page := firstPage(r.matchingEvents(ctx, q, events), in.Limit)
+	return api.Events{Events: events, Lost: lost, More: page.More}, nil
 }
 
 func (r *routes) events(ctx context.Context, in *eventsInput) (*huma.StreamResponse, error) {

@@ -3,35 +3,15 @@ package admin
 import (
 	"context"
 	"net/http"
-	"slices"
 
 	"meridian/admin/api"
 )
 
-// foreseen adds the forecast for a scenario to the result of a dry run. If no forecast
-// is available, the result still lists the changed DNS answers.
-func (r *routes) foreseen(o ordered[api.Change], s api.Scenario) ordered[api.Change] {
-	order := o.do
-	o.do = func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
-		c, err := order(ctx, t)
-		if err != nil || !t.DryRun || r.sources.Forecasts == nil {
-			return c, err
-		}
-		s.Only = t.Profiles
-		if f, err := r.sources.Forecasts.Forecast(ctx, s); err == nil {
-			f.Warnings = slices.DeleteFunc(f.Warnings, func(w string) bool { return slices.Contains(c.Notes, w) })
-			c.Forecast = &f
-		}
-		return c, nil
-	}
-	return o
-}
-
 func (r *routes) addForecasts() {
 	add(r, spec{
 		method: http.MethodPost, path: "/v1/simulate", id: "simulate", summary: "Simulate the effect of a change on clients", role: api.Viewer, large: true,
-		limited: checked,
-		detail:  "Returns where clients would be sent, their round-trip times, and which locations would exceed their capacity. Nothing is changed. Simulating a plan requires the operator role.",
+		limited: checked, preview: true,
+		detail: "Returns where clients would be sent, their round-trip times, and which locations would exceed their capacity. Nothing is changed. Simulating a plan requires the operator role.",
 	}, func(ctx context.Context, in *struct{ Body api.Scenario }) (api.Forecast, error) {
 		if err := r.authorizeScenario(ctx, &in.Body); err != nil {
 			return api.Forecast{}, err

@@ -86,7 +86,7 @@ func (g *guard) identify(w http.ResponseWriter, r *http.Request) (passes bool) {
 		visitOf(r.Context()).ownHost = g.gate.ownHost(r)
 		return true
 	}
-	if monitors(r) {
+	if monitors(r) || r.URL.Path == loginPath { // a login replaces the session that another tab may have begun
 		return true
 	}
 	p, err := g.gate.identify(r)

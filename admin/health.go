@@ -11,7 +11,7 @@ type healthInput struct {
 	Profile  string `query:"profile" maxLength:"253" doc:"Return only targets of this profile"`
 	Location string `query:"location" maxLength:"255" doc:"Return only targets in this location, given by ID or name"`
 	Verdict  string `query:"verdict" enum:"unchecked,up,down" doc:"Return only targets with this health status"`
-	Limit    int    `query:"limit" default:"1000" minimum:"1" maximum:"10000" doc:"Maximum number of targets to return"`
+	OptionalLimit
 }
 
 // matches reports whether a target fits the filter.
@@ -80,7 +80,7 @@ func (r *routes) probe(ctx context.Context, in *TargetPath) (api.ProbeReport, er
 
 type matrixInput struct {
 	Conclusion string `query:"conclusion" enum:"target_down,path_broken,unknown" doc:"Return only targets with this conclusion"`
-	Limit      int    `query:"limit" default:"1000" minimum:"1" maximum:"10000" doc:"Maximum number of targets to return"`
+	OptionalLimit
 }
 
 func (r *routes) addMatrix() {
@@ -101,17 +101,4 @@ func (r *routes) matrix(ctx context.Context, in *matrixInput) (api.Matrix, error
 		return in.Conclusion == "" || in.Conclusion == t.Conclusion
 	})
 	return m, nil
-}
-
-// listed returns the first matching entries of a list and the total number of matches.
-func listed[T any](all []T, limit int, wanted func(*T) bool) (first []T, total int) {
-	for i := range all {
-		if !wanted(&all[i]) {
-			continue
-		}
-		if total++; total <= limit {
-			first = append(first, all[i])
-		}
-	}
-	return first, total
 }

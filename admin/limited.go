@@ -178,6 +178,9 @@ func (r *routes) authorizeDrill(ctx context.Context, o *api.DrillOrder) error {
 	if o.Force {
 		return mustBeUnrestricted(ctx, "forcing a drill")
 	}
+	if o.Playbook != "" {
+		return mustBeUnrestricted(ctx, "running a playbook")
+	}
 	for _, s := range slices.Concat(o.Block, o.Abort) {
 		if err := r.authorizeSignal(ctx, &s); err != nil {
 			return err

@@ -28,7 +28,7 @@ func limitBeforeFilter(ctx context.Context, limit int) int {
 	if isLimited(ctx) {
 		return math.MaxInt
 	}
-	return limit
+	return limit + 1 // for firstPage
 }
 
 // ownStatus keeps the caller's services and problems. The counts remain those of the cluster.
@@ -136,6 +136,11 @@ func (r *routes) hideOtherProfiles(ctx context.Context, events []api.Event) {
 	}
 }
 
+// visibleEvents returns a filter for the events of the timeline that the caller may see.
+func (r *routes) visibleEvents(ctx context.Context) func(*api.Event) bool {
+	return func(e *api.Event) bool { return !isLimited(ctx) || r.ownsEvent(ctx, e) }
+}
+
 // ownsEvent reports whether a limited caller may see an event of the timeline.
 func (r *routes) ownsEvent(ctx context.Context, e *api.Event) bool {
 	if strings.HasPrefix(e.Subject, "drill/") || strings.HasPrefix(e.Subject, "target/") { // they may no longer exist
@@ -150,11 +155,15 @@ func (r *routes) seesChange(ctx context.Context, c *api.Change) bool {
 }
 
 func (r *routes) ownDrills(ctx context.Context, limit int) (api.Drills, error) {
-	if !isLimited(ctx) {
-		return r.sources.Reports.Drills(ctx, limit)
+	out, err := r.sources.Reports.Drills(ctx, limitBeforeFilter(ctx, limit))
+	own := owned(ctx, r, out.Drills, func(d *api.Drill) string { return "profile/" + d.Profile })
+	out.Drills, _ = firstPage(own, limit)
+	running := slices.DeleteFunc(own[len(out.Drills):], func(d api.Drill) bool { return d.Ended != nil })
+	out.Drills = append(out.Drills, running...)
+	out.More = len(out.Drills) < len(own)
+	if isLimited(ctx) {
+		out.Playbooks = nil
 	}
-	out, err := r.sources.Reports.Drills(ctx, math.MaxInt)
-	out.Drills, _ = listed(out.Drills, limit, func(d *api.Drill) bool { return r.owns(ctx, "profile/"+d.Profile) })
 	out.Schedules = owned(ctx, r, out.Schedules, func(s *api.DrillSchedule) string { return "profile/" + s.Profile })
 	return out, err
 }

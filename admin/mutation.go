@@ -34,6 +34,7 @@ type MutationParams struct {
 	Wait    string `query:"wait" default:"reachable" enum:"none,reachable,all" doc:"Nodes that must apply the change before the call returns"`
 	Timeout string `query:"timeout" default:"10s" maxLength:"32" doc:"Maximum time to wait for those nodes, from 0s to 5m. The change stays in effect if the time runs out"`
 	DryRun  bool   `query:"dryRun" doc:"Return the effect of the change without applying it"`
+	IfState string `query:"ifState" maxLength:"64" doc:"The state that a dry run of this request has returned. The request fails with 412 if that has changed"`
 	Key     string `header:"Idempotency-Key" maxLength:"128" pattern:"^[!-~]*$" doc:"If a caller repeats a request with the same key at the same node within a day, it is executed once"`
 }
 
@@ -87,6 +88,9 @@ func withArgs[A, B, O any](
 // run validates the common parameters of a change, records them for the audit log and
 // executes the change.
 func (o *ordered[O]) run(ctx context.Context, in *MutationParams) (out O, err error) {
+	if o.reason != "" && strings.TrimSpace(o.reason) == "" {
+		return out, api.Errorf(api.Invalid, "reason: must not consist of only spaces")
+	}
 	o.reason = plainReason(o.reason)
 	e := auditOf(ctx)
 	e.Target, e.Reason, e.Bypass, e.DryRun = o.target, o.reason, o.bypass, in.DryRun
@@ -94,19 +98,11 @@ func (o *ordered[O]) run(ctx context.Context, in *MutationParams) (out O, err er
 	if err != nil {
 		return out, err
 	}
-	for _, rule := range o.bypass {
-		if !isRule(rule) {
-			return out, api.Errorf(api.Invalid, "bypass %.80q: must be the name of a safety check, such as minEnabledLocations", rule)
-		}
-	}
-	if len(o.bypass) > 0 && o.reason == "" {
-		return out, api.Errorf(api.Invalid, "bypass %q: skipping a safety check requires a reason", o.bypass)
-	}
-	if err := checkBypass(ctx, o.bypass); err != nil {
+	if err := o.validateBypass(ctx); err != nil {
 		return out, err
 	}
 	caller := PrincipalOf(ctx)
-	out, err = o.do(ctx, api.ChangeOptions{
+	out, err = o.executeIf(ctx, in.IfState, api.ChangeOptions{
 		By: caller.Name, Names: caller.Names, Profiles: caller.profiles(), AllowedAddresses: splitList(caller.AllowedAddresses),
 		Reason: o.reason, Bypass: o.bypass, Expiring: !caller.Expires.IsZero(),
 		Wait: in.Wait, Timeout: timeout, DryRun: in.DryRun, Key: in.Key,
@@ -115,6 +111,18 @@ func (o *ordered[O]) run(ctx context.Context, in *MutationParams) (out O, err er
 		change.Findings = append(ineffectiveBypass(o.bypass), change.Findings...)
 	}
 	return out, err
+}
+
+func (o *ordered[O]) validateBypass(ctx context.Context) error {
+	for _, rule := range o.bypass {
+		if !isRule(rule) {
+			return api.Errorf(api.Invalid, "bypass %.80q: must be the name of a safety check, such as minEnabledLocations", rule)
+		}
+	}
+	if len(o.bypass) > 0 && o.reason == "" {
+		return api.Errorf(api.Invalid, "bypass %q: skipping a safety check requires a reason", o.bypass)
+	}
+	return checkBypass(ctx, o.bypass)
 }
 
 // ineffectiveBypass warns about the names that skip no safety check. They are not refused, because

@@ -46,7 +46,7 @@ func orderRequests() []orderRequest {
 		{"GET", "/v1/locations/West%20US%202", "", 200, false, ""},
 		{"GET", "/v1/locations/nowhere", "", 404, false, ""},
 		{"PATCH", "/v1/locations/West%20US%202", `{"disableGateway":true}`, 200, false, "switch [{location/westus2 disableGateway true false 0s}]"},
-		{"PATCH", "/v1/locations/westus2?wait=all&timeout=0s&dryRun=true", `{"disableGateway":true,"for":"PT30M","reason":"works","bypass":["minEnabledLocations"]}`, 200, false, "switch [{location/westus2 disableGateway true false 30m0s}]\nsimulate [westus2] [] []"},
+		{"PATCH", "/v1/locations/westus2?wait=all&timeout=0s&dryRun=true", `{"disableGateway":true,"for":"PT30M","reason":"works","bypass":["minEnabledLocations"]}`, 200, false, "switch [{location/westus2 disableGateway true false 30m0s}]"},
 		{"PATCH", "/v1/locations/westus2", `{"disableGateway":true,"share":"20%"}`, 200, false, "switch [{location/westus2 shed 819 false 0s}]"},
 		{"PATCH", "/v1/locations/westus2", `{"disableGateway":false}`, 200, false, "switch [{location/westus2 disableGateway false false 0s} {location/westus2 shed  true 0s}]"},
 		{"PATCH", "/v1/locations/westus2", `{"disableGateway":null}`, 200, false, "switch [{location/westus2 disableGateway  true 0s} {location/westus2 shed  true 0s}]"},
@@ -162,7 +162,19 @@ func orderRequests() []orderRequest {
 		{"POST", "/v1/drills", `{"location":"westus2","for":"10m","abort":[{"name":"ok"}]}`, 422, false, ""},
 		{"POST", "/v1/drills", `{"location":"westus2","for":"10m","abort":[{"name":"m","metric":"errors"}]}`, 422, false, ""},
 		{"POST", "/v1/drills", `{"location":"westus2","for":"10m","share":"0%"}`, 422, false, ""},
-		{"POST", "/v1/drills", `{"location":"westus2"}`, 422, true, ""},
+		{"POST", "/v1/drills", `{"location":"westus2"}`, 422, false, ""},
+		{"POST", "/v1/drills", `{"for":"10m"}`, 422, false, ""},
+		{"POST", "/v1/drills", `{"playbook":"leave-us"}`, 200, false, "rehearse leave-us"},
+		{"POST", "/v1/drills", `{"playbook":"leave-us","for":"10m"}`, 422, false, ""},
+		{"POST", "/v1/drills", `{"playbook":"leave-us","mode":"loss"}`, 422, false, ""},
+		{"POST", "/v1/playbooks/leave-us/failover", "", 200, false, `fail over leave-us from "", reason ""`},
+		{"POST", "/v1/playbooks/leave-us/failover", `{"location":"West US 2","reason":"fire"}`, 200, false, `fail over leave-us from "westus2", reason "fire"`},
+		{"POST", "/v1/playbooks/leave-us/failover", `{"for":"10m"}`, 422, true, ""},
+		{"POST", "/v1/drills/d1/continue", `{"action":"approve","step":2}`, 200, false, `approve step 2 of d1, reason ""`},
+		{"POST", "/v1/drills/d1/continue", `{"action":"skip","reason":"done"}`, 200, false, `skip step 0 of d1, reason "done"`},
+		{"POST", "/v1/drills/d1/continue", `{"action":"abort"}`, 422, true, ""},
+		{"POST", "/v1/drills/d1/continue", `{"action":"retry","step":-1}`, 422, true, ""},
+		{"POST", "/v1/drills/d1/continue", `{}`, 422, true, ""},
 		{"GET", "/v1/drills", "", 200, false, ""},
 		{"GET", "/v1/drills/d1", "", 200, false, ""},
 		{"GET", "/v1/drills/d9", "", 404, false, ""},
@@ -207,7 +219,7 @@ func TestTerms(t *testing.T) {
 		want        api.ChangeOptions
 	}{
 		{"", `{"disableGateway":true}`, api.ChangeOptions{By: "loopback", Wait: "reachable", Timeout: 10 * time.Second}},
-		{"?wait=all&timeout=PT1M&dryRun=true", `{"disableGateway":true,"reason":"works","bypass":["degraded"]}`, api.ChangeOptions{By: "loopback", Reason: "works", Bypass: []string{"degraded"}, Wait: "all", Timeout: time.Minute, DryRun: true}},
+		{"?wait=all&timeout=PT1M&dryRun=true", `{"disableGateway":true,"reason":"works","bypass":["degraded"]}`, api.ChangeOptions{By: "loopback", Reason: "works", Bypass: []string{"degraded"}, Wait: "all", Timeout: time.Minute, DryRun: true, Forecast: true}},
 		{"?wait=none&timeout=250ms", `{"disableGateway":null}`, api.ChangeOptions{By: "loopback", Wait: "none", Timeout: 250 * time.Millisecond}},
 	} {
 		if resp, body := f.send(t, "PATCH", "/v1/locations/westus2"+tt.query, tt.body); resp.StatusCode != http.StatusOK {

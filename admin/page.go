@@ -64,18 +64,31 @@ func (p *page) show(w http.ResponseWriter, r *http.Request) {
 		p.write(w, http.StatusOK, "resume.html", nil)
 		return
 	}
-	if who.Role == "" || r.URL.Path == loginPath {
+	if who.Role == "" {
 		p.write(w, http.StatusOK, "login.html", loginView{SignIn: p.gate.identities.Settings().SignIn})
 		return
 	}
+	if err := checkDashboardRole(who); err != nil {
+		p.refuseLogin(w, r, err)
+		return
+	}
 	v := pageView{
-		Principal: who.Name, Role: who.Role, Profiles: strings.Join(who.profiles(), ", "), Modules: p.files.named(".js"),
+		Principal: who.Name, Role: who.Role, Profiles: strings.Join(who.profiles(), ", "), Modules: p.files.modules("main.js"),
 		Session: who.Session != "", CanSwitch: who.Role.Allows(api.Operator),
 	}
 	if one, ok := p.gate.sessions.find(r); ok {
 		v.CSRF, v.Session = one.csrf, true
 	}
 	p.write(w, http.StatusOK, "page.html", v)
+}
+
+// checkDashboardRole refuses a caller who could not read anything in the dashboard.
+func checkDashboardRole(who Principal) error {
+	if who.Role.Allows(api.Viewer) {
+		return nil
+	}
+	return api.Errorf(api.NotPermitted, "%s has the role %s, but the dashboard requires the role %s or higher",
+		who.Name, who.Role, api.Viewer)
 }
 
 // loginView is the data of the login form.
@@ -100,17 +113,19 @@ func (p *page) login(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	v := visitOf(r.Context())
-	bearer := r.PostFormValue("token")
-	var err error = api.Errorf(api.Unauthorized, "the token must be at most %d bytes long", maxBearer)
+	bearer := strings.TrimSpace(r.PostFormValue("token"))
+	var err error = api.Errorf(api.Unauthorized, "enter a token of at most %d bytes", maxBearer)
 	who := Principal{}
 	if bearer != "" && len(bearer) <= maxBearer {
 		who, err = p.gate.authenticate(r.Context(), c, bearer)
+	}
+	if err == nil {
+		v.principal, err = who, checkDashboardRole(who)
 	}
 	if err != nil {
 		p.refuseLogin(w, r, err)
 		return
 	}
-	v.principal = who
 	if who.Session != "" {
 		p.signedIn(w, r, bearer, "", nil)
 		return

@@ -80,7 +80,7 @@ func (p pageNode) Drill(context.Context, string) (api.Drill, error) {
 	return api.Drill{ID: "d1", Location: "westus2", Mode: "drain", State: "running", By: "token:alice", Why: hostile, Curve: points}, nil
 }
 
-func (p pageNode) DrillReport(context.Context, string, string) (api.DrillReport, error) {
+func (p pageNode) DrillReport(context.Context, string, string, func(*api.Event) bool) (api.DrillReport, error) {
 	return api.DrillReport{}, nil
 }
 

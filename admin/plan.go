@@ -55,8 +55,9 @@ func (r *routes) addPlan() {
 		method: http.MethodGet, path: "/v1/plan/history", id: "listPlans", summary: "List all plan versions, newest first",
 		limited: filtered,
 	}, func(ctx context.Context, in *limitInput) (api.PlanHistory, error) {
-		all, err := past.PlanHistory(ctx, in.Limit, PrincipalOf(ctx).profiles())
-		return api.PlanHistory{Plans: all}, err
+		all, err := past.PlanHistory(ctx, in.Limit+1, PrincipalOf(ctx).profiles())
+		all, page := firstPage(all, in.Limit)
+		return api.PlanHistory{Plans: all, Page: page}, err
 	})
 	add(r, spec{
 		method: http.MethodGet, path: "/v1/plan/diff", id: "diffPlans", summary: "Compare two plans and their DNS answers", role: api.Operator,
@@ -65,7 +66,7 @@ func (r *routes) addPlan() {
 	})
 	add(r, spec{
 		method: http.MethodPost, path: "/v1/plan/check", id: "checkPlan", summary: "Validate a plan on all reachable nodes", role: api.Operator, large: true,
-		limited: checked,
+		limited: checked, preview: true,
 		detail: "Returns the plan's errors, the safety checks that would hold it, " +
 			"the overrides that would take precedence over its settings, and the changes to DNS answers. Nothing is applied.",
 	}, func(ctx context.Context, in *struct{ Body api.Bundle }) (api.PlanCheck, error) {
@@ -73,7 +74,7 @@ func (r *routes) addPlan() {
 	})
 	add(r, spec{
 		method: http.MethodPost, path: "/v1/plan/compare", id: "compareDocument", summary: "Compare a document with the active plan",
-		role: api.Operator, large: true, limited: checked,
+		role: api.Operator, large: true, limited: checked, preview: true,
 		detail: "Returns what applying the document would change, and who has changed what outside it. Nothing is applied.",
 	}, func(ctx context.Context, in *struct{ Body api.Bundle }) (api.DocumentDiff, error) {
 		return plan.CompareDocument(ctx, in.Body, limitsOf(ctx))

@@ -105,7 +105,8 @@ func parseAddress(field, s string) (netip.Addr, error) {
 func (r *routes) addRequests() {
 	add(r, spec{
 		method: http.MethodPost, path: "/v1/request", id: "explainRequest", summary: "Trace a request without sending it", role: api.Viewer,
-		detail: "Runs the gateway's routing and policies with the active plan. Nothing is sent to a backend or counted in metrics.",
+		preview: true,
+		detail:  "Runs the gateway's routing and policies with the active plan. Nothing is sent to a backend or counted in metrics.",
 	}, r.request)
 }
 

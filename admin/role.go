@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"slices"
 
 	"github.com/danielgtaylor/huma/v2"
 
@@ -15,6 +16,9 @@ const roleExtension = "x-meridian-role"
 
 // dryRunRoleExtension names a lower role that is enough for a dry run of an operation.
 const dryRunRoleExtension = "x-meridian-dry-run-role"
+
+// previewKey is the key of spec.preview in the metadata of an operation.
+const previewKey = "preview"
 
 // open marks operations that do not require a role.
 const open api.Role = "none"
@@ -46,8 +50,11 @@ func (r *routes) withRole(c huma.Context, next func(huma.Context)) {
 	op := c.Operation()
 	v := visitOf(c.Context())
 	v.operation = op.OperationID
+	v.preview, _ = op.Metadata[previewKey].(bool)
+	hasDryRun := slices.ContainsFunc(op.Parameters, func(p *huma.Param) bool { return p.Name == "dryRun" })
+	v.audit.DryRun = hasDryRun && c.Query("dryRun") == "true"
 	need, _ := op.Extensions[roleExtension].(string)
-	if lower, ok := op.Extensions[dryRunRoleExtension].(string); ok && c.Query("dryRun") == "true" {
+	if lower, ok := op.Extensions[dryRunRoleExtension].(string); ok && v.audit.DryRun {
 		need = lower
 	}
 	f := refusal(v, api.Role(need))

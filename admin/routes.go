@@ -185,6 +185,7 @@ type spec struct {
 	responses                         map[string]*huma.Response // added to the default response, replacing those that huma generates
 
 	oftenSmall bool          // with large, small bodies do not count towards Limits.Plans
+	preview    bool          // it changes nothing despite its method, so it is audited like a read
 	dryRunRole api.Role      // if set, this role is enough for a dry run
 	limited    limitedAccess // how a token that is limited to profiles may use it; denied by default
 }
@@ -193,7 +194,7 @@ func (r *routes) operation(s spec) huma.Operation {
 	fault := r.huma.OpenAPI().Components.Schemas.Schema(reflect.TypeFor[api.Fault](), true, "")
 	op := huma.Operation{
 		OperationID: s.id, Method: s.method, Path: s.path, Summary: s.summary, Description: s.detail,
-		MaxBodyBytes: r.limits.Body,
+		MaxBodyBytes: r.limits.Body, Metadata: map[string]any{previewKey: s.preview},
 		Responses: map[string]*huma.Response{"default": {
 			Description: "Problem document",
 			Content:     map[string]*huma.MediaType{"application/problem+json": {Schema: fault}},
@@ -230,10 +231,6 @@ type rawAnswer struct {
 func okResponse(description, mediaType string, schema *huma.Schema) map[string]*huma.Response {
 	content := map[string]*huma.MediaType{mediaType: {Schema: schema}}
 	return map[string]*huma.Response{"200": {Description: description, Content: content}}
-}
-
-type limitInput struct {
-	Limit int `query:"limit" default:"100" minimum:"1" maximum:"1000" doc:"Maximum number of entries to return"`
 }
 
 // add registers an operation that responds with a JSON body.

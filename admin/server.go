@@ -24,7 +24,7 @@ import (
 // Callers over TCP must authenticate if RequireAuth is set, if client CAs are
 // configured, if the address is not a loopback address, or once a token or an identity provider exists.
 // Otherwise, every loopback caller is an admin. On the unix socket, root and the user
-// that runs the process are always admins.
+// that runs the process are admins unless they send a token.
 type Options struct {
 	Listen            string        // host:port; a non-loopback address requires TLS and either tokens or client CAs; port 0 picks a free port
 	Socket            string        // path of a unix socket, created with mode 0600

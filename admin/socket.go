@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"errors"
 	"net/http"
 	"os"
 	"os/user"
@@ -9,24 +10,26 @@ import (
 	"meridian/admin/api"
 )
 
-// identifyOnSocket applies a session, an identity token or a token that is limited to profiles, so that a
-// caller keeps its name and its limits on a node. It ignores other tokens and invalid sessions, because the
-// socket must work without them.
-// A team's token that has expired or was deleted is ignored too, so its caller is an administrator here.
+// identifyOnSocket applies the caller's token, so that it keeps its name and its limits on a node. An invalid
+// token is refused, because expiry must not make its holder an administrator. An invalid session is ignored,
+// because the command line sends a saved one without being asked to.
 func (g *gate) identifyOnSocket(r *http.Request, c *caller) (Principal, error) {
 	local, err := socketPrincipal(r, c)
-	bearer, _ := bearerOf(r)
-	if err != nil || bearer == "" {
+	if err != nil || r.Header.Get("Authorization") == "" {
 		return local, err
 	}
-	identity := api.IsIdentity(bearer) && g.identities.Settings().Enabled
-	switch p, err := g.principalOf(r.Context(), bearer); {
-	case err == nil && (identity || p.Profiles != ""):
-		return p, nil
-	case identity && !api.IsSession(bearer):
+	bearer, err := bearerOf(r)
+	if err != nil {
 		return Principal{}, err
 	}
-	return local, nil
+	p, err := g.principalOf(r.Context(), bearer)
+	if err != nil && api.IsSession(bearer) {
+		return local, nil
+	}
+	if refused, ok := errors.AsType[*api.Error](err); ok {
+		err = api.Errorf(refused.Kind, "%s; to use the socket as an administrator, send no token", refused.Detail)
+	}
+	return p, err
 }
 
 // socketPrincipal accepts root and the process's own user. The socket's mode

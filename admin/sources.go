@@ -43,6 +43,7 @@ type Sources struct {
 	Records     RecordSource
 	Drills      DrillSource
 	Reports     DrillReports
+	Playbooks   PlaybookSource
 	Matrix      MatrixSource
 	Backends    BackendSource
 	Requests    RequestSource
@@ -353,12 +354,18 @@ type DrillSource interface {
 	AbortDrill(ctx context.Context, id string, t api.ChangeOptions) (api.Change, error)
 }
 
+// PlaybookSource runs a playbook in a real loss, and continues runs. Both sources above treat a run as a drill.
+type PlaybookSource interface {
+	FailOver(ctx context.Context, playbook, location string, t api.ChangeOptions) (api.Change, error)
+	ContinueDrill(ctx context.Context, id string, o api.DrillContinuation, t api.ChangeOptions) (api.Change, error)
+}
+
 // DrillReports lists up to limit drills, newest first, and returns their reports.
 // format is json, markdown or html.
 type DrillReports interface {
 	Drills(ctx context.Context, limit int) (api.Drills, error)
 	Drill(ctx context.Context, id string) (api.Drill, error)
-	DrillReport(ctx context.Context, id, format string) (api.DrillReport, error)
+	DrillReport(ctx context.Context, id, format string, visible func(*api.Event) bool) (api.DrillReport, error)
 }
 
 // AutoscaleSource returns the number of units and the recent scaling operations of a

@@ -101,15 +101,7 @@ func (r *routes) setLocation(profile, id string, b api.LocationPatch) ordered[ap
 	if profile != "" {
 		s.object, s.property, s.shed = "profileLocation/"+profile+"/"+id, "disableLocation", "shedLocation"
 	}
-	change := r.set(s, b.Reason, b.Bypass)
-	switch {
-	case b.DisableGateway == nil || b.Share != "" || s.gradual:
-		return change
-	case *b.DisableGateway:
-		return r.foreseen(change, api.Scenario{Profile: profile, Disable: []string{id}})
-	default:
-		return r.foreseen(change, api.Scenario{Profile: profile, Enable: []string{id}})
-	}
+	return r.set(s, b.Reason, b.Bypass)
 }
 
 func (r *routes) addFreeze() {

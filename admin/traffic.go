@@ -49,7 +49,7 @@ func (r *routes) incidentReport(ctx context.Context, in *incidentReportInput) (*
 	if in.Location != "" {
 		q.Location = cmp.Or(r.sources.Names.LocationID(in.Location), in.Location)
 	}
-	q.Visible = func(e *api.Event) bool { return !isLimited(ctx) || r.ownsEvent(ctx, e) }
+	q.Visible = r.visibleEvents(ctx)
 	report, err := r.sources.Incidents.IncidentReport(ctx, q, in.Format)
 	return &rawAnswer{ContentType: report.ContentType, Body: report.Body}, err
 }

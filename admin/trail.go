@@ -3,10 +3,10 @@ package admin
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"meridian/admin/api"
@@ -17,9 +17,12 @@ const (
 	refusalsPerSecond = 10 // limit on audit entries for rejected requests from authenticated callers
 	strangersPerHour  = 60 // the same limit for unauthenticated callers
 	refusalBurst      = 100
+	repeatsPerHour    = 1 // limit for a rejected read or preview that its caller keeps repeating
+	repeatBurst       = 3
 )
 
 // trail writes every change to the audit log, and rejected requests up to a rate limit.
+// Reads and previews are written only if access is denied.
 // It writes the entry before the response is sent, so that a caller never sees a
 // response that is not yet logged.
 type trail struct {
@@ -27,13 +30,14 @@ type trail struct {
 	metrics   *metrics
 	known     *rates // limits refused attempts of authenticated callers
 	strangers *rates // separate limit for unauthenticated callers, so that they cannot exhaust the first
-	skipped   atomic.Uint64
+	repeats   *rates // keeps a caller that polls from using up those limits
 }
 
 func newTrail(log *AuditLog, m *metrics) *trail {
 	return &trail{
 		log: log, metrics: m,
 		known: newRates(refusalsPerSecond, refusalBurst), strangers: newRates(strangersPerHour/3600.0, refusalBurst),
+		repeats: newRates(repeatsPerHour/3600.0, repeatBurst),
 	}
 }
 
@@ -52,27 +56,42 @@ func (t *trail) write(r *http.Request, v *visit, status int) {
 	if t.log == nil || !t.wanted(r, v, status) {
 		return
 	}
-	e := v.entry(r, status)
-	e.Skipped = t.skipped.Swap(0)
-	if err := t.log.Append(e); err != nil {
+	if err := t.log.Append(v.entry(r, status)); err != nil {
 		t.metrics.unaudited.Inc() // the audit log has already reported the cause
 	}
 }
 
 // wanted reports whether a request is written to the audit log.
 func (t *trail) wanted(r *http.Request, v *visit, status int) bool {
-	refused := slices.Contains([]int{
-		http.StatusUnauthorized, http.StatusForbidden, http.StatusConflict, http.StatusTooManyRequests, http.StatusMisdirectedRequest,
+	action := v.isAction(r)
+	denied := slices.Contains([]int{
+		http.StatusUnauthorized, http.StatusForbidden, http.StatusTooManyRequests, http.StatusMisdirectedRequest,
 	}, status)
-	if !refused {
-		changed := changes(r) || v.operation == finishLogin
-		return changed && v.principal.Role != "" && v.operation != reportLoad && v.operation != reportBGPSpeaker
+	conflict := action && status == http.StatusConflict
+	if !denied && !conflict {
+		return action && v.principal.Role != "" && v.operation != reportLoad && v.operation != reportBGPSpeaker
 	}
-	if t.room(v.principal) {
+	if (action || !t.isRepeat(r, v, status)) && t.room(v.principal) {
 		return true
 	}
-	t.skipped.Add(1)
+	t.log.Skip()
 	return false
+}
+
+// isAction reports whether a request asks for a change or a sign-in, as opposed to a read or a preview.
+func (v *visit) isAction(r *http.Request) bool {
+	return (changes(r) || v.operation == finishLogin) && !v.preview && !v.audit.DryRun
+}
+
+// isRepeat reports whether a caller has repeated a rejected request too often for it to be logged again.
+// Without credentials, the path makes no difference.
+func (t *trail) isRepeat(r *http.Request, v *visit, status int) bool {
+	key := fmt.Sprintf("%s %d", callerOf(r.Context()).source, status)
+	if v.principal.Name != "" {
+		key += fmt.Sprintf(" %s %.256s", v.principal.Name, r.URL.Path)
+	}
+	_, ok := t.repeats.take(key)
+	return !ok
 }
 
 // room reports whether the rate limit allows logging another rejected request from a

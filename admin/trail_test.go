@@ -3,12 +3,16 @@ package admin_test
 import (
 	"context"
 	"encoding/json"
+	"fmt"
+	"maps"
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"meridian/admin"
 	"meridian/admin/api"
+	"meridian/internal/testing/clocktest"
 	"meridian/internal/testing/panictest"
 )
 
@@ -97,7 +101,7 @@ func TestTrailOfAFlood(t *testing.T) {
 	l := auditLog(t)
 	f := start(t, func(o *admin.Options) { o.Authenticator, o.Audit = withTokens(), l })
 	for range 300 {
-		f.ask(t, "GET", "/v1/status", "guess")
+		f.ask(t, "POST", "/v1/zone/check", "guess")
 	}
 	r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://node/v1/zone/check", nil)
 	if err != nil {
@@ -114,9 +118,93 @@ func TestTrailOfAFlood(t *testing.T) {
 		t.Fatal(err)
 	}
 	last := got.Entries[len(got.Entries)-1]
-	if n := uint64(len(got.Entries)); n < 50 || n > 110 || !strings.HasPrefix(last.Principal, "socket:") || last.Skipped+n != 301 {
-		t.Errorf("got %d entries, the last %+v, want about 100 and the count of the others", n, last)
+	var logged, skipped uint64
+	for _, e := range got.Entries {
+		if skipped += e.Skipped; e.Outcome == "refused" {
+			logged++
+		}
 	}
+	if logged < 50 || logged > 110 || !strings.HasPrefix(last.Principal, "socket:") || logged+skipped != 301 {
+		t.Errorf("got %d entries, %d skipped and the last %+v, want about 100 of 301", logged, skipped, last)
+	}
+}
+
+// TestTrailOmitsPreviews also checks that dryRun cannot hide an operation that has no dry run.
+func TestTrailOmitsPreviews(t *testing.T) {
+	l := auditLog(t)
+	f := start(t, func(o *admin.Options) { withPage(o); o.Authenticator, o.Audit = withTokens(), l })
+	const disable = `{"disableGateway": true}`
+	for _, tt := range []struct {
+		method, path, body, token string
+		logged                    bool
+	}{
+		{"PATCH", "/v1/locations/westus2?dryRun=true", disable, "operator-token", false},
+		{"PATCH", "/v1/locations/westus2?dryRun=1", disable, "operator-token", false},
+		{"PATCH", "/v1/locations/westus2?dryRun=true", "{", "operator-token", false},
+		{"POST", "/v1/simulate", "{", "viewer-token", false},
+		{"POST", "/v1/request", "{", "viewer-token", false},
+		{"POST", "/v1/plan/check", "{", "operator-token", false},
+		{"POST", "/v1/plan/compare", "{", "operator-token", false},
+		{"PATCH", "/v1/locations/westus2?dryRun=false", disable, "operator-token", true},
+		{"PATCH", "/v1/locations/westus2?dryRun=true", disable, "viewer-token", true},
+		{"POST", "/v1/plan/check", "{", "viewer-token", true},
+		{"POST", "/v1/zone/check?dryRun=true", "", "operator-token", true},
+	} {
+		before := l.Head().Seq
+		header := map[string]string{"Content-Type": "application/json", "Authorization": "Bearer " + tt.token}
+		resp, _ := (&browser{f: f}).do(t, tt.method, tt.path, tt.body, header)
+		if logged := l.Head().Seq > before; logged != tt.logged {
+			t.Errorf("%s with %s (status %d): got logged %v, want %v", tt.path, tt.token, resp.StatusCode, logged, tt.logged)
+		}
+	}
+}
+
+// TestTrailOfPolling checks that a repeated read is logged only a few times, and hides no other refusal.
+func TestTrailOfPolling(t *testing.T) {
+	l := auditLog(t)
+	f := start(t, func(o *admin.Options) { o.Authenticator, o.Audit = withTokens(), l })
+	for i := range 50 {
+		f.ask(t, "GET", fmt.Sprint("/v1/profiles/p", i), "")
+		f.ask(t, "GET", "/v1/audit", "viewer-token")
+	}
+	f.ask(t, "GET", "/v1/tokens", "viewer-token")
+	got := map[string]uint64{}
+	for _, e := range f.audit(t, "").Entries {
+		got["skipped"] += e.Skipped
+		if e.Outcome == "refused" {
+			got[e.Operation]++
+		}
+	}
+	if want := map[string]uint64{"none": 3, "listAudit": 3, "listTokens": 1, "skipped": 94}; !maps.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+// TestSkippedRequestsGetAnEntry checks that the count is written even if no other entry follows.
+func TestSkippedRequestsGetAnEntry(t *testing.T) {
+	clocktest.Bubble(t, func(t *testing.T) {
+		l := auditLog(t)
+		for range 100 {
+			l.Skip()
+			time.Sleep(2 * time.Second)
+		}
+		if got := l.Head(); got.Seq != 1 || got.Skipped != 97 {
+			t.Errorf("got the head %+v, want one entry, and 97 requests skipped since", got)
+		}
+		time.Sleep(time.Hour)
+		l.Skip()
+		if err := l.Close(); err != nil {
+			t.Fatal(err)
+		}
+		page, err := l.List(0, 10)
+		var got []string
+		for _, e := range page.Entries {
+			got = append(got, fmt.Sprint(e.Operation, " ", e.Skipped))
+		}
+		if want := "audit_skipped 3, audit_skipped 97, audit_skipped 1"; err != nil || strings.Join(got, ", ") != want {
+			t.Errorf("got %q, %v, want %s", got, err, want)
+		}
+	})
 }
 
 // TestTrailDiskFull: where the log cannot be written changes are

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"reflect"
@@ -55,10 +56,6 @@ func (r *routes) addStatus() {
 	})
 }
 
-type profilesInput struct {
-	Limit int `query:"limit" default:"1000" minimum:"1" maximum:"10000" doc:"Maximum number of profiles to return"`
-}
-
 type profileInput struct {
 	Name string `path:"name" minLength:"1" maxLength:"253" pattern:"^[A-Za-z0-9_@*]([A-Za-z0-9_.-]*[A-Za-z0-9_][.]?)?$" doc:"Profile name, relative to the zone or in full" example:"shop"`
 }
@@ -77,14 +74,14 @@ func (r *routes) addProfiles() {
 	})
 }
 
-func (r *routes) profiles(ctx context.Context, in *profilesInput) (api.Profiles, error) {
+func (r *routes) profiles(ctx context.Context, in *OptionalLimit) (api.Profiles, error) {
 	all, err := r.sources.Profiles.Profiles(ctx)
 	if err != nil {
 		return api.Profiles{}, err
 	}
 	all = owned(ctx, r, all, func(v *api.Profile) string { return "profile/" + v.Name })
 	out := api.Profiles{Total: len(all)}
-	for _, p := range all[:min(len(all), in.Limit)] {
+	for _, p := range all[:min(len(all), cmp.Or(in.Limit, len(all)))] {
 		out.Profiles = append(out.Profiles, withFailover(p))
 	}
 	return out, nil

@@ -88,7 +88,7 @@ func assemble(o Options, s *streams) (*Cluster, error) {
 		c.gossip.metrics.sent.WithLabelValues(messageType(kind)).Inc()
 		c.gossip.members.sent(kind, body)
 	}
-	if err := c.gossip.metrics.register(o.Registerer); err != nil {
+	if err := c.gossip.metrics.Register(o.Registerer); err != nil {
 		_ = t.Shutdown() // never fails
 		return nil, fmt.Errorf("registering gossip metrics: %w", err)
 	}

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"math"
 	"time"
+
+	"meridian/internal/binread"
 )
 
 // An envelope is an application message sent through memberlist. Its first byte is one of these
@@ -50,12 +52,7 @@ func appendID(b []byte, id NodeID) []byte {
 	return append(b, raw...)
 }
 
-func cutID(b []byte) (id NodeID, rest []byte, ok bool) {
-	if len(b) < nodeIDBytes {
-		return "", nil, false
-	}
-	return NodeID(hex.EncodeToString(b[:nodeIDBytes])), b[nodeIDBytes:], true
-}
+func readID(r *binread.Reader) NodeID { return NodeID(hex.EncodeToString(r.Bytes(nodeIDBytes))) }
 
 func appendItem(b []byte, i item) []byte {
 	b = append(b, byte(len(i.kind)))
@@ -111,16 +108,13 @@ func (h hello) envelope() []byte {
 }
 
 func parseHello(b []byte) (h hello, ok bool) {
-	id, rest, ok := cutID(b)
-	if !ok || len(rest) < 3 {
-		return h, false
-	}
-	h = hello{from: id, packet: rest[0] == 1, lastSeen: -1}
-	if s := binary.BigEndian.Uint16(rest[1:]); s != never {
+	r := binread.Reader{Rest: b}
+	h = hello{from: readID(&r), packet: r.Byte() == 1, lastSeen: -1}
+	if s := binary.BigEndian.Uint16(r.Bytes(2)); s != never {
 		h.lastSeen = time.Duration(s) * time.Second
 	}
-	h.items, ok = cutItems(rest[3:])
-	return h, ok
+	h.items, ok = cutItems(r.Rest)
+	return h, ok && !r.Failed
 }
 
 func (d digests) envelope() []byte {
@@ -129,13 +123,10 @@ func (d digests) envelope() []byte {
 }
 
 func parseDigests(b []byte) (d digests, ok bool) {
-	id, rest, ok := cutID(b)
-	if !ok || len(rest) < 1 {
-		return d, false
-	}
-	d = digests{from: id, wantReply: rest[0] == 1}
-	d.all, ok = cutItems(rest[1:])
-	return d, ok
+	r := binread.Reader{Rest: b}
+	d = digests{from: readID(&r), wantReply: r.Byte() == 1}
+	d.all, ok = cutItems(r.Rest)
+	return d, ok && !r.Failed
 }
 
 // digestChecksum returns the short hash of a digest that is sent in hellos.

@@ -117,8 +117,8 @@ func (g *gossip) sendStream(to NodeID, envelope []byte) error {
 // sendPacket sends an envelope to a member in a single gossip packet, without guaranteeing
 // delivery.
 func (g *gossip) sendPacket(to NodeID, envelope []byte) {
-	if n, ok := g.members.node(to); ok {
-		g.metrics.failedSend(g.list.Load().SendBestEffort(&n, envelope))
+	if n, ok := g.members.node(to); ok && g.list.Load().SendBestEffort(&n, envelope) != nil {
+		g.metrics.sendErrors.Inc()
 	}
 }
 

@@ -13,6 +13,8 @@ import (
 	"net"
 	"slices"
 	"time"
+
+	"meridian/internal/network/rawio"
 )
 
 // Protocols of a stream (ALPN).
@@ -94,7 +96,7 @@ func (p *tlsAuthenticator) client(ctx context.Context, conn net.Conn, to NodeID,
 		}
 		return nil
 	}
-	secured := tls.Client(conn, p.config([]string{protocol}, expected))
+	secured := tls.Client(rawio.ForTLS(conn), p.config([]string{protocol}, expected))
 	if err := secured.HandshakeContext(ctx); err != nil {
 		return nil, err
 	}
@@ -113,7 +115,7 @@ func (p *tlsAuthenticator) server(ctx context.Context, conn net.Conn) (net.Conn,
 		}
 		return nil
 	}
-	secured := tls.Server(conn, p.config([]string{callProtocol, relayProtocol}, admitted))
+	secured := tls.Server(rawio.ForTLS(conn), p.config([]string{callProtocol, relayProtocol}, admitted))
 	if err := secured.HandshakeContext(ctx); err != nil {
 		return nil, "", "", err
 	}

@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"meridian/internal/backoff"
@@ -145,29 +146,31 @@ func (g *gossip) lookUp(hostport string, stop <-chan struct{}) (out []string) {
 
 // join runs memberlist's join against each address, several at a time, and reports whether any
 // attempt succeeded.
-func (g *gossip) join(addresses []string) (joined bool) {
+func (g *gossip) join(addresses []string) bool {
 	var wg sync.WaitGroup
-	var mu sync.Mutex
+	var joined atomic.Bool
 	slots := make(chan struct{}, maxParallelJoins)
 	for _, a := range addresses {
 		slots <- struct{}{}
 		wg.Go(func() {
 			defer func() { <-slots }()
 			n, err := g.list.Load().Join([]string{a})
-			g.metrics.joined(err)
 			if err != nil {
 				g.joinFailed(a, err)
+			} else {
+				g.metrics.joins.WithLabelValues("ok").Inc()
 			}
-			mu.Lock()
-			joined = joined || n > 0
-			mu.Unlock()
+			if n > 0 {
+				joined.Store(true)
+			}
 		})
 	}
 	wg.Wait()
-	return joined
+	return joined.Load()
 }
 
 func (g *gossip) joinFailed(address string, err error) {
+	g.metrics.joins.WithLabelValues("failed").Inc()
 	if cause := errors.Unwrap(err); cause != nil { // memberlist wraps the error in a multi-line list
 		err = cause
 	}

@@ -70,7 +70,7 @@ func newStreamsWithAuth(o Options, p authenticator) (*streams, error) {
 		stopAccept: func() {}, stopWork: func() {},
 	}
 	s.metrics = newStreamMetrics(s.relay.slots.count)
-	if err := s.metrics.register(o.Registerer); err != nil {
+	if err := s.metrics.Register(o.Registerer); err != nil {
 		listener.Close()
 		return nil, fmt.Errorf("registering peer stream metrics: %w", err)
 	}
@@ -149,10 +149,7 @@ func (s *streams) serve(accepting, working context.Context, raw net.Conn) {
 var errTooManyHandshakes = errors.New("too many handshakes in progress")
 
 func (s *streams) admit(ctx context.Context, raw net.Conn) (conn net.Conn, from NodeID, protocol string, err error) {
-	host, _, err := net.SplitHostPort(raw.RemoteAddr().String())
-	if err != nil {
-		host = "" // unparsable addresses share one limit
-	}
+	host := hostOf(raw.RemoteAddr())
 	if !s.handshakes.acquire(host) {
 		return nil, "", "", errTooManyHandshakes
 	}

@@ -128,7 +128,7 @@ type ProductDocument struct {
 	// Default: the value of name.
 	DisplayName string `json:"displayName,omitempty" rule:"free,length=300"`
 	// Names of the APIs in the product.
-	APIs []string `json:"apis,omitempty" rule:"items=1000"`
+	APIs []string `json:"apis,omitempty" rule:"items=10000"`
 	// If false, the product is open: its APIs accept requests without a valid key, and its
 	// policies apply to those requests. An API can be in only one open product. Default:
 	// true.

@@ -15,12 +15,6 @@ import (
 	"meridian/gateway/policy"
 )
 
-// Limits for all APIs of a document together. They match the limits of the gateway.
-const (
-	maxOperations = 10_000
-	maxAPIHosts   = 10_000
-)
-
 // statusPath is the health check path of every gateway. APIs cannot use it.
 const statusPath = "/status-0123456789abcdef"
 
@@ -61,11 +55,11 @@ func (c *apiCompiler) compile() {
 	if !c.r.Failed() {
 		c.bundle.policies.Store(new(c.policies.options.Library.Results()))
 	}
-	if operations > maxOperations {
-		c.r.Fail(yamldoc.Top("apis"), "the APIs have %d operations in total; the limit is %d", operations, maxOperations)
+	if operations > pipeline.MaxOperations {
+		c.r.Fail(yamldoc.Top("apis"), "the APIs have %d operations in total; the limit is %d", operations, pipeline.MaxOperations)
 	}
-	if hosts > maxAPIHosts {
-		c.r.Fail(yamldoc.Top("apis"), "the APIs have %d hosts in total; the limit is %d", hosts, maxAPIHosts)
+	if hosts > pipeline.MaxHosts {
+		c.r.Fail(yamldoc.Top("apis"), "the APIs have %d hosts in total; the limit is %d", hosts, pipeline.MaxHosts)
 	}
 	c.checkHiddenAPIs()
 	c.checkCertificateHosts()

@@ -63,7 +63,8 @@ type BackendDocument struct {
 	// known addresses, as it always does while the resolver fails. Default: drain.
 	EmptyAnswer string `json:"emptyAnswer,omitempty" rule:"enum=keep|drain"`
 	// HTTP version to use for this backend. 2or1 uses HTTP/2 if the backend offers it.
-	// Quote the values "1" and "2" in YAML. Default: 1 for http, 2or1 for https.
+	// Quote the values "1" and "2" in YAML. Default: 1 for http; 2or1 for https, but requests without a
+	// body prefer HTTP/1.1.
 	HTTPVersion string `json:"httpVersion,omitempty" rule:"enum=1|2|2or1"`
 	// How long open TCP connections, WebSockets and UDP sessions continue once the backend
 	// fails its probe, has an open circuit breaker, is disabled or removed, or no longer has

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"crypto/sha256"
+	"encoding/base64"
 	"encoding/binary"
 	"encoding/hex"
 	"encoding/json"
@@ -21,8 +22,9 @@ import (
 	"meridian/routing"
 )
 
-// MaxBundle is the size limit, in bytes, of a service document and its files together.
-const MaxBundle = 8 << 20
+// MaxBundle is the size limit, in bytes, of a service document and its files together. Files count in base64.
+// Some calls between nodes encode the whole plan in base64 again, which must fit into their 16 MiB.
+const MaxBundle = yamldoc.MaxSize
 
 // bundleName is the file a Bundle's document is written to.
 const bundleName = "service.json"
@@ -179,8 +181,8 @@ func (b *Bundle) checkSize() {
 	if b.Document == nil {
 		return
 	}
-	if size := b.Size(); size > MaxBundle {
-		b.r.Fail(nil, "the document and its files total %d bytes; the limit is %d", size, MaxBundle)
+	if size := len(b.Document) + base64.StdEncoding.EncodedLen(b.Size()-len(b.Document)); size > MaxBundle {
+		b.r.Fail(nil, "the document and its files total %d bytes, with the files in base64; the limit is %d", size, MaxBundle)
 	}
 	if problem := yamldoc.Oversize(b.Document); problem != "" {
 		b.r.Fail(nil, "after conversion to JSON, %s", problem)
@@ -254,7 +256,7 @@ func (b *Bundle) Indented() []byte {
 }
 
 // maxFiles is the maximum number of files that a document may refer to.
-const maxFiles = 5000
+const maxFiles = 20_000
 
 // fileRef is a file name in a document, with the path of the key that holds it.
 type fileRef struct {

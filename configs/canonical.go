@@ -47,7 +47,8 @@ func (b *Bundle) canonicalize() error {
 
 // withoutEmptySections makes an encoded document canonical.
 func withoutEmptySections(data []byte) ([]byte, error) {
-	if !bytes.Contains(data, []byte(":{}")) {
+	// An empty probe is common, and is kept because its field is a pointer.
+	if bytes.Count(data, []byte(":{}")) == bytes.Count(data, []byte(`"probe":{}`)) {
 		return data, nil
 	}
 	// A section that holds only empty lists is written as {}, and omitted the next time.

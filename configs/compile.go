@@ -117,6 +117,7 @@ func (c *compiler) compileParts() {
 	hosts.checkGatewayLoops()
 	hosts.checkRedirectLoops()
 	hosts.findUses()
+	hosts.directNames()
 	hosts.withholdHTTPSRecords()
 	profiles.suggestSingleActive()
 	monitors.activationRules()
@@ -125,6 +126,7 @@ func (c *compiler) compileParts() {
 	hosts.hostHeaders()
 	hosts.certificates()
 	(&notificationCompiler{c, secrets, locations}).compile()
+	(&playbookCompiler{c, secrets, locations}).compile()
 	(&accessCompiler{c, secrets}).compile()
 
 	profiles.checkPlan()

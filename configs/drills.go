@@ -43,7 +43,7 @@ func (c *drillCompiler) compile() {
 					Block: c.signals(d.Signals.Block, p.Key("signals").Key("block")),
 					Abort: c.signals(d.Signals.Abort, p.Key("signals").Key("abort")),
 				},
-				Reason: "schedule " + name, By: "schedule " + name,
+				Reason: "schedule " + name, By: "schedule " + name, AllowDeposing: d.AllowDeposing,
 			},
 			Window: c.window(&d.Window, p.Key("window")),
 		}
@@ -77,12 +77,9 @@ func (c *drillCompiler) profileIn(text string, location routing.LocationName, p 
 		c.r.Fail(p, "%s is not a profile of this document", yamldoc.Quote(text))
 		return name
 	}
-	for _, part := range routing.WalkProfiles(routing.ProfileID(id), c.profiles.children, nil) {
-		if location == "" || slices.ContainsFunc(c.out.Plan.Profiles[part].Endpoints, func(e routing.Endpoint) bool { return e.Home() == location }) {
-			return name
-		}
+	if location != "" && !c.out.hasEndpointIn(routing.ProfileID(id), location) {
+		c.r.Fail(p, "no endpoint of profile %s belongs to location %s", yamldoc.Quote(text), location)
 	}
-	c.r.Fail(p, "no endpoint of profile %s belongs to location %s", yamldoc.Quote(text), location)
 	return name
 }
 

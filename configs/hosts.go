@@ -44,9 +44,13 @@ type hostIndex struct {
 }
 
 // ProfileOf returns the profile that a host name belongs to. It does not allocate if the name is
-// in lower case.
+// in lower case. The direct names of all services in a location share one generated profile.
 func (s *Service) ProfileOf(host string) (routing.ProfileID, HostMatch) {
-	o := s.hostIndex.find(strings.ToLower(strings.TrimSuffix(host, ".")))
+	host = strings.ToLower(strings.TrimSuffix(host, "."))
+	if d, ok := s.DirectName(host); ok {
+		return s.direct.Locations[string(d.Location)], HostDeclared
+	}
+	o := s.hostIndex.find(host)
 	return o.profile, o.match
 }
 

@@ -11,6 +11,7 @@ import (
 	"meridian/configs/yamldoc"
 	"meridian/internal/autoscale"
 	"meridian/internal/testing/longtest"
+	"meridian/routing"
 )
 
 // TestOversizeDocuments: what is too much is refused by a
@@ -26,12 +27,14 @@ func TestOversizeDocuments(t *testing.T) {
 		return head + "profiles:\n  - name: a\n    trafficRoutingMethod: Weighted\n    endpoints:\n" + b.String()
 	}
 	for name, c := range map[string]struct{ text, want string }{
-		"octets":         {strings.Repeat("#", yamldoc.MaxSize+1), "bytes; the limit is 8388608"},
+		"octets":         {strings.Repeat("#", yamldoc.MaxSize+1), "bytes; the limit is 11534336"},
 		"values":         {repeat("x: [", "a,", 1_300_000) + "]", "the limit is 1200000"},
 		"nesting":        {repeat("x: ", "[", 100_000), "max depth of 96"},
 		"block nesting":  {repeat("x:\n", "- ", 100_000), "max depth of 96"},
 		"problems":       {repeat("profiles:\n", "- {x: 1}\n", 10_000), "more errors and 0 more warnings are not shown; at most 200 errors and 50 warnings are listed at a time"},
 		"profiles":       {repeat("profiles:\n", "- {name: x}\n", 10_001), "10001 entries; the limit is 10000"},
+		"services":       {repeat("services:\n", "- {name: x}\n", 10_001), "10001 entries; the limit is 10000"},
+		"APIs":           {repeat("apis:\n", "- {name: x}\n", 10_001), "10001 entries; the limit is 10000"},
 		"endpoints":      {endpoints(201), "201 entries; the limit is 200"},
 		"locations":      {repeat("locations:\n", "- {name: x}\n", 301), "301 entries; the limit is 300"},
 		"name servers":   {strings.Replace(head, "{name: ns2.example.net}", strings.Repeat("{name: ns.example.net},", 13), 1), "14 entries; the limit is 13"},
@@ -160,4 +163,46 @@ func hungry(locations int) string {
 		fmt.Fprintf(&b, "- {name: l%d, latitude: 1, longitude: 2}\n", i)
 	}
 	return b.String()
+}
+
+// The manual promises 5,000 services, each with a host name, a health check and backends in five regions.
+func TestManyServicesFit(t *testing.T) {
+	longtest.Mark(t)
+	const count = 5000
+	regions := []routing.LocationName{"westus2", "eastus", "westeurope", "japaneast", "brazilsouth"}
+	var gateways []configs.Gateway
+	var locations, services, profiles strings.Builder
+	for i, region := range regions {
+		gateways = append(gateways, registered(region, string(region)+"-1", fmt.Sprint("192.0.2.", 1+i)))
+		fmt.Fprintf(&locations, "- {name: %s}\n", region)
+	}
+	for i := range count {
+		name := fmt.Sprint("customer-service-", i)
+		fmt.Fprintf(&profiles, "- {name: %s, monitorConfig: {path: /healthz}}\n", name)
+		fmt.Fprintf(&services, "- name: %s\n  hostnames: [%[1]s.example.com]\n  healthPath: /healthz\n  backends:\n", name)
+		for _, region := range regions {
+			fmt.Fprintf(&services, "  - {region: %s, url: 'http://%s.%[1]s.example.net:8080'}\n", region, name)
+		}
+	}
+	text := fmt.Sprintf("%slocations:\n%sservices:\n%sprofiles:\n%s", head, &locations, &services, &profiles)
+	s := compileWith(t, text, gateways)
+	if want := 2 * count * len(regions); len(s.APIs) != count || len(s.Monitors) < want || len(s.Warnings) > 0 {
+		t.Errorf("got %d APIs, %d targets and the warnings %.500v, want %d APIs, at least %d targets and no warnings",
+			len(s.APIs), len(s.Monitors), s.Warnings, count, want)
+	}
+}
+
+// Files that release 0.6.0 accepted still fit, but not those that would exceed a call between nodes.
+func TestFilesCountInBase64(t *testing.T) {
+	text := head + "locations: [{name: westus2}]\ngeo: {latency: latency.csv}\n"
+	for size, fits := range map[int]bool{8 << 20: true, 9 << 20: false} {
+		read := func(string) ([]byte, error) { return []byte(strings.Repeat("\n", size)), nil }
+		b, err := configs.NewBundle("service.yaml", []byte(text), read)
+		if err == nil {
+			err = b.Err()
+		}
+		if (err == nil) != fits || !fits && !strings.Contains(err.Error(), "base64") {
+			t.Errorf("%d bytes: got %v, want fits %t", size, err, fits)
+		}
+	}
 }

@@ -348,7 +348,7 @@ func (c *monitorCompiler) locationCheck(e *probedEndpoint) (doc MonitorDocument,
 	if protocolOf(&doc).IsHTTP() {
 		doc.Path = cmp.Or(doc.Path, shared.Path)
 	}
-	return doc, strings.Replace(c.out.HostOf(e.profileName), "*", "health-check", 1), serverCheck
+	return doc, exampleHost(c.out.HostOf(e.profileName)), serverCheck
 }
 
 // appendPoolChecks appends the monitors that ask the gateways about the pools of a service.

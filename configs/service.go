@@ -15,6 +15,7 @@ import (
 	"meridian/healthprobe"
 	"meridian/internal/drill"
 	"meridian/internal/network/dnswire"
+	"meridian/internal/playbook"
 	"meridian/routing"
 	"meridian/routing/geo"
 )
@@ -80,6 +81,7 @@ type Service struct {
 	ListenerHosts map[string]string // by listener name, the host of its profile if it has one
 
 	hostIndex hostIndex
+	direct    directIndex
 	profileAt map[routing.ProfileName]int // index into Plan.Profiles
 	zoneAt    map[dnswire.Name]int        // index into Zones, by origin
 
@@ -93,7 +95,8 @@ type Service struct {
 	MinEnabledLocations int // overrides must leave at least this many locations enabled
 	MaxShift            int // percentage of clients that plan changes may move per minute, 1 to 100
 
-	Drills []drill.Schedule // scheduled drills
+	Drills    []drill.Schedule // scheduled drills
+	Playbooks []playbook.Playbook
 
 	Autoscale map[routing.LocationName]*Autoscale // no entry for locations without an autoscale setting
 

@@ -28,7 +28,7 @@ type ServiceDocument struct {
 	NameServerTTL *yamldoc.ZoneTime `json:"nameServerTTL,omitempty"`
 	// Host names outside the zone that point to a profile, such as api.example.com, and
 	// further zones to serve.
-	Hostnames []HostnameDocument `json:"hostnames,omitempty" rule:"items=1000"`
+	Hostnames []HostnameDocument `json:"hostnames,omitempty" rule:"items=20000"`
 	// Fields of the zones' SOA records. Default: the values of an SOA record in records, if
 	// there is one.
 	SOA SOADocument `json:"soa,omitzero"`
@@ -61,14 +61,14 @@ type ServiceDocument struct {
 	ProfileDefaults ProfileDefaultsDocument `json:"profileDefaults,omitzero"`
 	// Services behind the gateways, in short form. Each one stands for a profile, its backends, a pool, an API
 	// and host names. To set other keys of one of those objects, list it by name in the same file.
-	Services []ShortServiceDocument `json:"services,omitempty" rule:"items=1000"`
+	Services []ShortServiceDocument `json:"services,omitempty" rule:"items=10000"`
 	// Traffic profiles. Each one defines a DNS name in the zone and the routing method that
 	// chooses its answer.
 	Profiles []ProfileDocument `json:"profiles,omitempty" rule:"items=10000"`
 	// Servers, and pools of servers, that the gateways forward traffic to.
-	Backends []BackendDocument `json:"backends,omitempty" rule:"items=10000"`
+	Backends []BackendDocument `json:"backends,omitempty" rule:"items=60000"`
 	// Values that policies and credentials can refer to as {{name}}.
-	NamedValues []NamedValueDocument `json:"namedValues,omitempty" rule:"items=2000"`
+	NamedValues []NamedValueDocument `json:"namedValues,omitempty" rule:"items=10000"`
 	// Reusable policy fragments, which policies include with include-fragment.
 	Fragments []FragmentDocument `json:"fragments,omitempty" rule:"items=1000"`
 	// Global policies, which apply to all APIs.
@@ -77,7 +77,7 @@ type ServiceDocument struct {
 	// being sent to gateway.backend.
 	APIDefaults APIRulesDocument `json:"apiDefaults,omitzero"`
 	// HTTP APIs that the gateways serve. Requests are matched to an API by host and path.
-	APIs []APIDocument `json:"apis,omitempty" rule:"items=1000"`
+	APIs []APIDocument `json:"apis,omitempty" rule:"items=10000"`
 	// Groups of APIs that consumers can subscribe to.
 	Products []ProductDocument `json:"products,omitempty" rule:"items=1000"`
 	// Ports on which the gateways proxy TCP connections or UDP datagrams.
@@ -94,6 +94,8 @@ type ServiceDocument struct {
 	Safety SafetyDocument `json:"safety,omitzero"`
 	// Failover drills that run on a schedule.
 	Drills []DrillDocument `json:"drills,omitempty" rule:"items=100"`
+	// Ordered steps that move services out of a location and back, in a drill or a real loss.
+	Playbooks []PlaybookDocument `json:"playbooks,omitempty" rule:"items=100"`
 	// Autoscale settings, which adjust the number of gateway nodes in each location to its
 	// load.
 	Autoscale []AutoscaleDocument `json:"autoscale,omitempty" rule:"items=300"`
@@ -188,7 +190,7 @@ type GeoDocument struct {
 	// Path of a CSV file with measured round-trip times, relative to this document. Each
 	// line has the form client,location,ms. The file must be in the document's directory or
 	// a subdirectory.
-	// It counts towards the plan's size limit of 8 MiB.
+	// It counts towards the plan's size limit of 11 MiB.
 	Latency string `json:"latency,omitempty" rule:"length=1024"`
 	// Whether to learn latency from real traffic. With observe, the gateways measure the
 	// round-trip times of clients. With apply, Performance profiles also route by these
@@ -370,6 +372,9 @@ type DrillDocument struct {
 	Hypothesis HypothesisDocument `json:"hypothesis,omitzero"`
 	// Checks that prevent the drill from starting or abort it.
 	Signals SignalsDocument `json:"signals,omitzero"`
+	// Start the drill even if it deposes the active location of a profile with singleActive,
+	// and leaves that profile without a standby. Default: false.
+	AllowDeposing bool `json:"allowDeposing,omitempty"`
 }
 
 // WindowDocument is a weekly time window.

@@ -10,12 +10,16 @@ import (
 
 // Listed joins names with commas for a message. It shows at most 30 and counts the
 // rest.
-func Listed(names []string) string {
+func Listed[S ~string](names []S) string {
 	const most = 30
-	if len(names) > most {
-		return strings.Join(names[:most], ", ") + fmt.Sprintf(" and %d more", len(names)-most)
+	var shown []string
+	for _, name := range names[:min(len(names), most)] {
+		shown = append(shown, string(name))
 	}
-	return strings.Join(names, ", ")
+	if len(names) > most {
+		return strings.Join(shown, ", ") + fmt.Sprintf(" and %d more", len(names)-most)
+	}
+	return strings.Join(shown, ", ")
 }
 
 // Meant returns a hint to append to an error message, such as

@@ -167,8 +167,8 @@ func (l *locator) recordIn(r *dnswire.Record) routing.LocationName {
 		return ""
 	}
 	target, _ := r.Target()
-	if profile, isProfile := l.profileAnswering(target); isProfile {
-		return l.direct[profile]
+	if d, ok := l.out.DirectName(hostText(target)); ok {
+		return d.Location
 	}
 	return l.gateways[routing.Target{Kind: routing.TargetName, Name: string(target)}]
 }

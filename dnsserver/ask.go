@@ -34,7 +34,8 @@ type Reply struct {
 	Decided bool  // the answer came from a profile; Query is the routing input
 	Query   routing.Query
 
-	Referral []ReplyRecord // NS records and glue, if the name is delegated
+	Referral    []ReplyRecord // NS records and glue, if the name is delegated
+	NegativeTTL uint32        // seconds for which resolvers cache a negative answer (RFC 2308)
 }
 
 // ReplyRecord is a record of a Reply.
@@ -67,6 +68,11 @@ func (v *View) ask(q Question, explore bool) (Reply, error) {
 	}
 	if w.exchange.sentAlias {
 		return out, nil
+	}
+	for _, rr := range reply.Ns {
+		if soa, ok := rr.(*dns.SOA); ok {
+			out.NegativeTTL = min(soa.Hdr.Ttl, soa.Minttl)
+		}
 	}
 	records, section := reply.Answer, &out.Answers
 	if w.exchange.class == classReferral {

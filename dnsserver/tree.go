@@ -31,13 +31,14 @@ func (t *tree) find(name []byte) (n *node, exact bool) {
 	if n, ok := t.names[string(name)]; ok {
 		return n, true
 	}
+	above := name
 	for excess := countLabels(name) - t.depth; excess > 1; excess-- {
-		name = parentName(name)
+		above = parentName(above)
 	}
-	for len(name) > 1 {
-		name = parentName(name)
-		if n, ok := t.names[string(name)]; ok {
-			return n, false
+	for len(above) > 1 {
+		above = parentName(above)
+		if n, ok := t.names[string(above)]; ok {
+			return n.zone.direct.encloserOf(name, n), false
 		}
 	}
 	return nil, false
@@ -130,6 +131,7 @@ func (b *zoneBuild) build() {
 			n.dynamic, n.profile = true, id
 		}
 	}
+	b.addDirectNames()
 	b.nodes, b.tree.added = b.tree.added, nil
 	b.findLargestTTL()
 	b.addCuts()
@@ -224,6 +226,7 @@ type zone struct {
 	soa     *rrset // its TTL is its MINIMUM
 	servers []glue // addresses of the zone's own name servers, for NS answers
 	serial  uint32
+	direct  *directNames // nil if it has none
 
 	sources        dnsconfig.Sources
 	profileSources dnsconfig.ProfileSources

@@ -61,7 +61,7 @@ func (g *Gateway) Refresh(r *Route) {
 // findActivity completes x.route. Health checks reach a standby's backends too.
 func (x *exchange) findActivity() {
 	if !x.probe {
-		x.route = x.g.WithActivity(x.route, x.arrival.Host)
+		x.route = x.g.WithActivity(x.route, x.g.ActivityHost(x.r, x.arrival.Host))
 	}
 }
 

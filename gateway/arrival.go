@@ -99,6 +99,9 @@ func (x *exchange) applyProxyHeaders() {
 	x.vouched = x.g.opts.TrustedHeaders
 	x.proxies = headers.ParseProxyChain(x.r, from, x.arrival.Scheme, x.g.opts.Trusted, x.vouched)
 	x.arrival.Scheme = x.proxies.Scheme
+	if x.record.Direct {
+		x.proxies.Host = withHostname(x.proxies.Host, headers.HostOf(x.r.Host))
+	}
 	if x.proxies.Client != from {
 		x.arrival.Client = netip.AddrPortFrom(x.proxies.Client, 0)
 	}

@@ -11,6 +11,7 @@ import (
 	"meridian/gateway/headers"
 	"meridian/gateway/watchdog"
 	"meridian/gateway/wire/front"
+	"meridian/internal/network/rawio"
 )
 
 // requestBody wraps the body of a request that is being forwarded. It fails if the
@@ -62,6 +63,9 @@ func (x *exchange) wrapBody() {
 // the body and net/http closes the original after the response.
 func (b *requestBody) Close() error { return nil }
 
+// Buffered returns a number of bytes that can be read without blocking.
+func (b *requestBody) Buffered() int { return rawio.Buffered(b.from) }
+
 // Read implements io.Reader.
 func (b *requestBody) Read(p []byte) (int, error) {
 	if b.finished.Load() {
@@ -69,7 +73,9 @@ func (b *requestBody) Read(p []byte) (int, error) {
 	}
 	b.started.Store(true)
 	call := b.x.grpc
-	if call == nil || b.x.in.ContentLength > 0 || !call.framing.BetweenMessages() { // a gRPC stream may pause indefinitely between messages
+	// A gRPC stream may pause indefinitely between messages.
+	mayPause := call != nil && b.x.in.ContentLength <= 0 && call.framing.BetweenMessages()
+	if !mayPause && !b.sawEOF.Load() && b.Buffered() == 0 {
 		b.stall.Begin()
 	}
 	n, err := b.from.Read(p)

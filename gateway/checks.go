@@ -7,7 +7,7 @@ import "meridian/gateway/headers"
 // request as being for a different host.
 func (x *exchange) validateTarget() bool {
 	x.closeConn = x.mayBeAmbiguous()
-	return !(headers.IsAuthority(x.r.Host) && headers.IsTarget(x.r.Method, x.r.URL)) && x.refuse(ReasonBadRequest)
+	return !(headers.IsAuthority(x.in.Host) && headers.IsTarget(x.r.Method, x.r.URL)) && x.refuse(ReasonBadRequest)
 }
 
 // mayBeAmbiguous reports whether a proxy in front of the gateway could disagree about

@@ -46,7 +46,7 @@ func (g *Gateway) serverTLSConfig(preferHTTP1 bool) *tls.Config {
 	asking.WrapSession, asking.UnwrapSession = asking.EncryptTicket, asking.DecryptTicket
 	base.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		config := g.opts.MutualTLS()
-		switch config.ModeOf(headers.HostOf(hello.ServerName)) {
+		switch g.clientCertificateMode(config, headers.HostOf(hello.ServerName)) {
 		case mtls.Request: // no CAs are named, because clients would withhold certificates that a policy may accept
 			return asking, nil
 		case mtls.Require:
@@ -83,7 +83,7 @@ func (x *exchange) clientChain() []*x509.Certificate {
 // A request over plain HTTP has no certificate, so mtls.Require refuses it with status 403.
 func (x *exchange) checkClientCertificate() bool {
 	config := x.g.opts.MutualTLS()
-	mode := config.ModeOf(x.arrival.Host)
+	mode := x.g.clientCertificateMode(config, x.arrival.Host)
 	if mode == mtls.None {
 		return false
 	}
@@ -111,7 +111,8 @@ func (x *exchange) checkClientCertificate() bool {
 // in this way, and open a new one after status 421.
 func (x *exchange) openedWithoutAsking(config *mtls.Config) bool {
 	state := x.r.TLS
-	return state != nil && state.ServerName != "" && config.ModeOf(headers.HostOf(state.ServerName)) == mtls.None
+	return state != nil && state.ServerName != "" &&
+		x.g.clientCertificateMode(config, headers.HostOf(state.ServerName)) == mtls.None
 }
 
 // refuseClient refuses the request and closes the client's connection, because only a

@@ -37,10 +37,11 @@ func newMutualPair(t *testing.T) *mutualPair {
 		}
 		return &http.Response{StatusCode: http.StatusOK, Header: http.Header{}, Body: io.NopCloser(strings.NewReader(name + r.Header.Get(headerClientCert)))}, nil
 	})
-	files, _ := certFiles(t, t.TempDir(), "require.example", "request.example", "open.example")
+	files, _ := certFiles(t, t.TempDir(), "require.example", "request.example", "open.example", "direct.example")
 	p.relayPair = newRelayPair(t, local, local, func(off, on *Options) {
 		off.Listen, off.Certificates = []Listener{{Address: "127.0.0.1:0", TLS: true}, {Address: "127.0.0.1:0"}}, []servercert.Files{files}
 		off.MutualTLS, on.MutualTLS, off.AccessLog = p.config.Load, p.config.Load, &p.log
+		off.DirectOf = directOfTest
 	})
 	return p
 }

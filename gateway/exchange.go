@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"context"
 	"net/http"
 	"net/http/httptrace"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"meridian/gateway/wire/front"
 	"meridian/gateway/wire/grpcwire"
 	"meridian/gateway/wire/urlpath"
+	"meridian/internal/await"
 	"meridian/routing/outlier"
 )
 
@@ -29,7 +31,7 @@ type exchange struct {
 	w       responseWriter
 	body    *requestBody // nil if the request has no body
 	grpc    *grpcCall    // nil unless the request is a gRPC call
-	ctx     record.Context
+	ctx     requestContext
 	hooks   httptrace.ClientTrace
 	start   time.Time
 	target  string // the request target as the client sent it
@@ -38,6 +40,7 @@ type exchange struct {
 	signed  bool // see Options.IsHealthCheck; for a relayed request, the peer has checked it
 	probe   bool // the request is a health check of the plan
 
+	probesDirect   bool // see routeDirectProbe
 	unlocated      bool // residency ignores the client's address
 	overShare      bool // the service has reached its share, so this gateway is full for it
 	holdsShare     bool // takeShare has counted the request
@@ -78,6 +81,15 @@ type exchange struct {
 	tunneled    int64  // bytes that the client has sent through a tunnel
 }
 
+// requestContext adds the values of an exchange to the server's context.
+type requestContext struct {
+	record.Context
+	server context.Context //nolint:containedctx // the parent
+}
+
+// Notify implements await.Notifier.
+func (c *requestContext) Notify(h *await.Hook) { h.Attach(c.server) }
+
 // Record implements record.Holder.
 func (x *exchange) Record() *record.Record { return &x.record }
 
@@ -89,13 +101,14 @@ func (g *Gateway) newExchange(w http.ResponseWriter, r *http.Request, relayed bo
 	x.marked = x.present.Internal && r.Header[headerProbe] != nil
 	x.signed = x.present.Internal && g.opts.IsHealthCheck(r)
 	x.probe = x.marked && x.signed
+	x.probesDirect = x.probe && r.Header.Get(headerProbe) == probeDirect
 	x.arrival = Arrival{Client: c.Client, Scheme: "http", Host: headers.HostOf(r.Host), Relayed: relayed}
 	if r.TLS != nil {
 		x.arrival.Scheme = "https"
 	}
 	x.w = responseWriter{ResponseWriter: w, x: x}
 	x.hooks.Got1xxResponse = x.forwardInformational
-	x.ctx = record.Context{Context: httptrace.WithClientTrace(r.Context(), &x.hooks), Holder: x}
+	x.ctx = requestContext{record.Context{Context: httptrace.WithClientTrace(r.Context(), &x.hooks), Holder: x}, r.Context()}
 	if front.Serves(w) && r.Body == http.NoBody {
 		*r = *r.WithContext(&x.ctx)
 		x.r = r

@@ -43,6 +43,7 @@ type Gateway struct {
 	loops         headers.LoopGuard
 	compressor    *clientrules.Compressor
 	buffers       bufpool.Pool[[bufferSize]byte]
+	bulk          bulkBuffers
 	tunnels       tunnel.Set
 	inFlight      atomic.Int64 // number of in-flight requests
 	relaying      atomic.Int64 // number of in-flight requests that are being relayed to a peer
@@ -195,6 +196,10 @@ type frontend struct {
 	stopped  atomic.Bool
 }
 
+// relayStallFactor lengthens the stall timeout of writes to a peer, which applies its own to the client. A slow
+// client has to take megabytes from the buffers between the nodes before a write can continue.
+const relayStallFactor = 30
+
 // newFrontend returns the frontend for l. If relays is true, it serves authenticated
 // peers, which use only HTTP/1.1.
 func (g *Gateway) newFrontend(ctx context.Context, l net.Listener, config Listener, relays bool) *frontend {
@@ -223,6 +228,7 @@ func (g *Gateway) newFrontend(ctx context.Context, l net.Listener, config Listen
 	}}
 	if relays {
 		f.server.IdleTimeout = peerlink.ServerIdleTimeout
+		f.listener.Stall *= relayStallFactor
 	}
 	if secure {
 		f.server.TLSConfig = g.serverTLSConfig(config.PreferHTTP1)

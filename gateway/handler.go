@@ -36,7 +36,7 @@ func requestSteps(relayed bool) []step {
 			(*exchange).dispatch,
 		})
 	}
-	return slices.Concat([]step{(*exchange).findRules}, common, []step{
+	return slices.Concat([]step{(*exchange).findDirect, (*exchange).findRules}, common, []step{
 		(*exchange).identify,
 		(*exchange).redirect,
 		(*exchange).checkClientCertificate,
@@ -95,6 +95,9 @@ func (x *exchange) findRoute() bool {
 	}
 	if x.r.Method == "PRI" {
 		return x.refuse(ReasonBadRequest)
+	}
+	if x.routeDirectProbe() {
+		return false
 	}
 	x.route = x.g.opts.Router.Arrive(x.arrival.Host, x.arrival.Client.Addr())
 	if x.route.Outside() && x.signed { // the checks of an endpoint's target are not marked

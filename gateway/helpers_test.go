@@ -79,7 +79,7 @@ func (p *peerMap) RelayTransport(node string) http.RoundTripper {
 }
 
 // add makes node reachable at addr over TCP, and returns its transport.
-func (p *peerMap) add(t *testing.T, node, addr string) *http.Transport {
+func (p *peerMap) add(t *testing.T, node, addr string) http.RoundTripper {
 	t.Helper()
 	tr := peerlink.NewTransport(func(ctx context.Context) (net.Conn, error) {
 		return (&net.Dialer{}).DialContext(ctx, "tcp", addr)
@@ -163,8 +163,9 @@ type relayPair struct {
 	off, on *Gateway
 	route   *switchable
 	peers   *peerMap
-	toPeer  *http.Transport
-	away    Route // of the location that is off
+	toPeer  http.RoundTripper
+	relays  string // address of the relay listener of on
+	away    Route  // of the location that is off
 }
 
 // newRelayPair returns a relayPair. Requests that arrive at off are initially relayed
@@ -181,7 +182,8 @@ func newRelayPair(t *testing.T, offLocal, onLocal http.RoundTripper, change func
 		t.Error("the Router was asked about a relayed request")
 		return routeFor(noMatch)
 	}), Relays: l, Node: "on-1", Location: "b"}
-	p.toPeer = p.peers.add(t, "on-1", l.Addr().String())
+	p.relays = l.Addr().String()
+	p.toPeer = p.peers.add(t, "on-1", p.relays)
 	p.away = lateRoute("b", "on-1")
 	p.route = newSwitchable(p.away)
 	off := Options{Local: offLocal, Router: p.route, Peers: p.peers, Node: "off-1", Location: "a"}

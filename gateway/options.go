@@ -101,6 +101,11 @@ type Options struct {
 	// paths. If its configuration is stale, it also refuses relayed traffic. It may be nil.
 	NotReady func() (aside, stale bool)
 
+	// DirectOf returns the meaning of a host, if it is a direct name. It may be nil.
+	DirectOf func(host string) (Direct, bool)
+	// DirectNameOf returns the direct name of a host's service in this location, or "". It may be nil.
+	DirectNameOf func(host string) string
+
 	Routed Routed // addresses that BGP moves between gateways
 
 	Starting func() bool // reports whether the addresses of backends are still being loaded, which fails the status paths; may be nil
@@ -155,8 +160,6 @@ type Listener struct {
 type Routed struct {
 	// Backups holds the addresses of other gateways on which this one listens.
 	Backups map[netip.Addr]*clientconn.Backup
-	// IsDirect reports whether a host is the direct name of another location. It is required with Backups.
-	IsDirect func(host string) bool
 	// Covered reports whether another gateway can take over this one's address. It may be nil.
 	Covered func() bool
 	// Withdraw returns when that address has had time to move. It is required with Covered.

@@ -69,7 +69,7 @@ func TestNextMember(t *testing.T) {
 			t.Errorf("request %d: got body %q, want it whole", i, s.Body)
 		}
 	}
-	if _, wait, err := p.off.peers.Relay("dead-1", &http.Request{}, false); !errors.Is(err, peerlink.ErrEjected) || wait <= 0 {
+	if _, wait, err := p.off.peers.Relay("dead-1", &http.Request{}); !errors.Is(err, peerlink.ErrEjected) || wait <= 0 {
 		t.Errorf("got %s %v after 6 failed connects, want the member out", wait, err)
 	}
 }
@@ -235,12 +235,11 @@ func pingEndsEjection(t *testing.T, pingDuringOutage bool) {
 	t.Helper()
 	p := newRelayPair(t, mirror{}, mirror{}, nil)
 	var reachable atomic.Bool
-	working := p.peers.RelayTransport("on-1").(*http.Transport)
 	tr := peerlink.NewTransport(func(ctx context.Context) (net.Conn, error) {
 		if !reachable.Load() {
 			return nil, errors.New("handshake failed")
 		}
-		return working.DialContext(ctx, "", "")
+		return new(net.Dialer).DialContext(ctx, "tcp", p.relays)
 	})
 	t.Cleanup(tr.CloseIdleConnections)
 	p.peers.m["on-1"] = tr

@@ -83,16 +83,10 @@ func (x *exchange) respond(res *http.Response) {
 	if res.Body != nil {
 		defer func() { _ = res.Body.Close() }() // send may replace it
 	}
-	if x.outcome == stats.OutcomeRelayed {
-		peerlink.RestoreResponse(res.Header)
-	}
 	h := x.w.Header()
 	headers.CopyEndToEnd(h, res.Header)
 	announced := headers.DeclareTrailers(h, res.Trailer)
 	setContentHeaders(h, res)
-	if x.arrival.Relayed {
-		peerlink.PreserveResponse(h)
-	}
 	if x.headerValues[slotUpgrade] != "" { // a refused handshake can list the supported versions
 		record.SpellWebSocketHeaders(h)
 	}
@@ -150,7 +144,9 @@ func setContentHeaders(h http.Header, res *http.Response) {
 	case res.StatusCode == http.StatusNoContent || res.StatusCode == http.StatusNotModified:
 		delete(h, "Content-Length") // a 204 must not have one, and after a 304 HTTP/2 clients would wait for that many bytes
 	case !hasBody(res):
-	case res.ContentLength <= 0:
+	case res.ContentLength < 0:
+		h["Content-Length"] = nil // the framing must not depend on how quickly the body arrives
+	case res.ContentLength == 0:
 		delete(h, "Content-Length") // net/http sets it for short bodies
 	default:
 		var digits [20]byte

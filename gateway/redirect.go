@@ -41,6 +41,9 @@ func (x *exchange) redirect() bool {
 	if x.proxies != nil {
 		from.Host = x.proxies.Host
 	}
+	if x.record.Direct {
+		from.Host = withHostname(from.Host, x.arrival.Host)
+	}
 	if from.Hostname() == "" {
 		return x.refuse(ReasonBadRequest)
 	}

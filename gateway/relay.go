@@ -95,7 +95,7 @@ func (c *relayTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	unreachable := &unreachableError{wait: peerlink.EjectFor}
 	for _, peer := range preferPinned(c.x.conn, c.peers) {
 		node := peer.Node
-		res, wait, err := c.x.g.peers.Relay(node, r, c.x.grpc != nil)
+		res, wait, err := c.x.g.peers.Relay(node, r)
 		if err == nil {
 			c.x.notePinned(node, res)
 			c.x.route.Location = peer.Location
@@ -133,10 +133,9 @@ const relayHops = "1"
 // encodeRelayHeader encodes a as the value of the Meridian-Relay header. It uses query
 // string encoding, so that client input cannot escape from its parameter.
 func encodeRelayHeader(a Arrival) string {
-	return url.Values{
-		"hops": {relayHops}, "id": {a.ID}, "client": {a.Client.String()}, "scheme": {a.Scheme}, "from": {a.From}, "via": {a.Via},
-		"ttl": {strconv.FormatInt(int64(a.TTL/time.Second), 10)},
-	}.Encode()
+	return "client=" + url.QueryEscape(a.Client.String()) + "&from=" + url.QueryEscape(a.From) + "&hops=" + relayHops +
+		"&id=" + url.QueryEscape(a.ID) + "&scheme=" + url.QueryEscape(a.Scheme) +
+		"&ttl=" + strconv.FormatInt(int64(a.TTL/time.Second), 10) + "&via=" + url.QueryEscape(a.Via)
 }
 
 // parseRelayHeader parses the Meridian-Relay header from a peer. It ignores unknown

@@ -81,7 +81,7 @@ func (x *exchange) RepeatElsewhere(ctx context.Context, f record.Failover) (_ *h
 	out.Header.Set(headerRelay, x.relayHeader(paramRepeat, f.Counted))
 	x.relayClientCertificate(out.Header)
 	for i := range peers {
-		if res, wait, _ := x.g.peers.Relay(peers[i].Node, out, false); wait == 0 { // otherwise nothing was sent
+		if res, wait, _ := x.g.peers.Relay(peers[i].Node, out); wait == 0 { // otherwise nothing was sent
 			x.repeatedAt = &peers[i]
 			return res, true
 		}

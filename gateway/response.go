@@ -1,8 +1,6 @@
 package gateway
 
 import (
-	"errors"
-	"io"
 	"net/http"
 	"strconv"
 	"time"
@@ -183,48 +181,3 @@ func (x *exchange) startRefusal(reason Reason, wait time.Duration) {
 		h.Set("Retry-After", strconv.Itoa(int((wait+time.Second-1)/time.Second)))
 	}
 }
-
-// copyBody passes the response body to write, chunk by chunk.
-func (w *responseWriter) copyBody(res *http.Response, write func(p []byte, last bool) error) error {
-	buffer := w.x.g.buffers.Get()
-	defer w.x.g.buffers.Put(buffer)
-	sent := int64(0)
-	for {
-		n, err := res.Body.Read(buffer[:])
-		sent += int64(n)
-		if res.ContentLength > 0 && sent > res.ContentLength { // 0 may also mean that the length was not set
-			return http.ErrContentLength
-		}
-		if err := write(buffer[:n], sent == res.ContentLength); err != nil {
-			return err
-		}
-		if errors.Is(err, io.EOF) && sent >= res.ContentLength {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-	}
-}
-
-// writeChunk writes and flushes part of the response body. The last chunk is left for
-// net/http to flush when the handler returns, except for larger HTTP/2 responses, where
-// the flush may block on the client and needs the stall timer.
-func (w *responseWriter) writeChunk(p []byte, last bool) error {
-	if len(p) == 0 {
-		return nil
-	}
-	if last && w.x.in.ProtoMajor >= 2 && w.sent == 0 && len(p) <= http2BufferSize {
-		return w.writeSmall(p)
-	}
-	if _, err := w.Write(p); err != nil {
-		return err
-	}
-	if last && w.x.in.ProtoMajor < 2 {
-		return nil
-	}
-	return w.FlushError()
-}
-
-// bufferSize is the size of the buffers for copying bodies.
-const bufferSize = 32 << 10

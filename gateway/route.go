@@ -81,6 +81,7 @@ const (
 	ReasonNoMatch       Reason = "no_match"           // a strict or residency profile has no location for the client
 	ReasonDrillLoss     Reason = "drill_loss"         // a drill simulates the loss of a region
 	ReasonDirectDenied  Reason = "direct_denied"      // the host is a direct name, and the client is not in an allowed network
+	ReasonDirectStandby Reason = "direct_standby"     // the host is a direct name of a standby, and the request may change data
 	ReasonMaintenance   Reason = "maintenance"        // the service is in maintenance
 	ReasonUnavailable   Reason = "relay_unavailable"  // no node accepted a connection
 	ReasonNotReady      Reason = "node_not_ready"     // the plan or the records of this node are out of date
@@ -104,7 +105,7 @@ const (
 	ReasonProxyHeader   Reason = "proxy_header"               // the listener expects a PROXY protocol header, and the connection had none
 	ReasonExhausted     Reason = "gateway_exhausted"          // this machine has run out of ports, file descriptors or buffers
 	ReasonLoop          Reason = "loop"                       // the request has passed through this gateway too often
-	ReasonMisdirected   Reason = "misdirected"                // the TLS connection was opened for a name with a different certificate
+	ReasonMisdirected   Reason = "misdirected"                // another certificate's host, or another location's direct name
 	ReasonNoClientCert  Reason = "client_certificate_missing" // the host requires a client certificate, and the client presented none
 	ReasonBadClientCert Reason = "client_certificate_invalid" // the client's certificate is expired, revoked or not trusted
 	ReasonCRLExpired    Reason = "crl_expired"                // the client's certificate cannot be checked
@@ -116,7 +117,7 @@ const (
 // Status returns the HTTP status code for a request that is refused for this reason.
 func (r Reason) Status() int {
 	switch r {
-	case ReasonDirectDenied, ReasonNoClientCert, ReasonBadClientCert:
+	case ReasonDirectDenied, ReasonDirectStandby, ReasonNoClientCert, ReasonBadClientCert:
 		return http.StatusForbidden
 	case ReasonRelayFailed, ReasonLocalFailed, ReasonBackendBroken:
 		return http.StatusBadGateway

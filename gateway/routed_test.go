@@ -17,8 +17,7 @@ import (
 func startBackup(t *testing.T, router Router) (url string, b *clientconn.Backup) {
 	b = &clientconn.Backup{}
 	g := start(t, Options{Router: router, Local: backend(t, says("yes")), Location: "westeurope", Routed: Routed{
-		Backups:  map[netip.Addr]*clientconn.Backup{netip.MustParseAddr("127.0.0.1"): b},
-		IsDirect: func(host string) bool { return host == "direct.test" },
+		Backups: map[netip.Addr]*clientconn.Backup{netip.MustParseAddr("127.0.0.1"): b},
 	}})
 	return "http://" + g.Addrs()[0].String(), b
 }
@@ -35,7 +34,6 @@ func TestBackupDoesNotImpersonate(t *testing.T) {
 		{"www.test", "/orders", true, http.StatusServiceUnavailable, "westeurope"},
 		{"www.test", StatusPath, false, http.StatusServiceUnavailable, "westeurope"},
 		{"www.test", StatusPathShort, false, http.StatusServiceUnavailable, "westeurope"},
-		{"direct.test", "/orders", false, http.StatusMisdirectedRequest, ""},
 	} {
 		req, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, url+tt.path, http.NoBody)
 		if req.Host = tt.host; tt.probe {

@@ -2,6 +2,8 @@ package gateway
 
 import (
 	"net/http"
+
+	"meridian/internal/network/rawio"
 )
 
 // findRules looks up the rules of the API that a client's request is for.
@@ -29,7 +31,7 @@ func (x *exchange) send(res *http.Response) error {
 			return err
 		}
 	}
-	if x.w.WriteHeader(res.StatusCode); res.ContentLength < 0 {
+	if x.w.WriteHeader(res.StatusCode); res.ContentLength < 0 && rawio.Buffered(res.Body) == 0 {
 		if err := x.w.FlushError(); err != nil { // a streaming client needs the headers before the first byte of the body
 			return err
 		}

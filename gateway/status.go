@@ -7,6 +7,7 @@ import (
 
 	"meridian/gateway/gatewayconfig"
 	"meridian/gateway/stats"
+	"meridian/internal/network/tlsclient"
 )
 
 // The status paths. StatusPath is reserved, whereas StatusPathShort works only as long
@@ -24,17 +25,14 @@ func (x *exchange) isStatusPath() bool {
 // refuseImpersonation handles the requests to a Backup that are meant for its own gateway in
 // particular. A success would suggest that that gateway works.
 func (x *exchange) refuseImpersonation() bool {
-	switch {
-	case x.conn.Backup == nil:
+	if x.conn.Backup == nil || !x.marked && !x.isStatusPath() {
 		return false
-	case x.marked || x.isStatusPath():
-		x.outcome = stats.OutcomeStatus
-		x.w.Header().Set("Cache-Control", "no-store")
-		x.w.Header().Set(headerBackup, x.g.opts.Location)
-		x.w.sendText(http.StatusServiceUnavailable, "backup\n")
-		return true
 	}
-	return x.g.opts.Routed.IsDirect(x.arrival.Host) && x.refuse(ReasonMisdirected)
+	x.outcome = stats.OutcomeStatus
+	x.w.Header().Set("Cache-Control", "no-store")
+	x.w.Header().Set(headerBackup, x.g.opts.Location)
+	x.w.sendText(http.StatusServiceUnavailable, "backup\n")
+	return true
 }
 
 // serveStatus responds to the status paths. They need no subscription key and are never
@@ -49,6 +47,7 @@ func (x *exchange) serveStatus() bool {
 	if !x.requireMethod(http.MethodGet, http.MethodHead, http.MethodOptions) { // HAProxy checks with OPTIONS by default
 		return true
 	}
+	x.reportCertificates()
 	aside, _ := x.g.notReady()
 	switch state := x.g.availability.headerValue(); {
 	case state != "":
@@ -64,6 +63,21 @@ func (x *exchange) serveStatus() bool {
 		x.sendInService()
 	}
 	return true
+}
+
+// reportCertificates lets a prober use this response for other host names too, as long as their certificates
+// stay the same. It cannot vouch for a load balancer, which may route each name differently, or for
+// StatusPathShort, which an API can claim for its hosts.
+func (x *exchange) reportCertificates() {
+	if !x.marked || x.r.TLS == nil || x.r.URL.Path != StatusPath {
+		return
+	}
+	if x.g.opts.Balanced != nil {
+		if behind, _ := x.g.opts.Balanced(); behind {
+			return
+		}
+	}
+	tlsclient.SetCertificateVersion(x.w.Header(), x.r.TLS, x.g.certs.Version())
 }
 
 // interceptProbe responds to the health check of an API as the status paths do, if the gateway

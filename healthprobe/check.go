@@ -160,11 +160,11 @@ func (c Check) validateNames() error {
 // header returns the headers of the check, which replace those of the prober.
 func (c Check) header() http.Header {
 	out := make(http.Header)
-	if c.Gateway {
-		out.Set(headerProbe, "1")
-	}
 	for _, h := range c.Headers {
 		out.Add(h.Name, c.expand(h.Value))
+	}
+	if c.Gateway && out[headerProbe] == nil {
+		out.Set(headerProbe, "1")
 	}
 	return out
 }

@@ -34,3 +34,18 @@ func TestDrillIsNoFlap(t *testing.T) {
 		}
 	}
 }
+
+// TestOneSuccessEndsASimulatedFailure checks that only a real failure needs several successes.
+func TestOneSuccessEndsASimulatedFailure(t *testing.T) {
+	for first, want := range map[Reason]routing.Health{ReasonDrill: routing.Up, ReasonRefused: routing.Down} {
+		now := time.Unix(1000, 0)
+		tracker := NewTracker("t", Check{Interval: time.Second, Rise: 3, HoldDown: HoldDown{Off: true}}, now)
+		for _, reason := range []Reason{ReasonOK, first, ReasonDrill, ReasonOK} {
+			now = now.Add(time.Second)
+			tracker.Observe(now, Result{At: now, Reason: reason})
+		}
+		if tracker.health != want {
+			t.Errorf("after a failure with the reason %s: got %s, want %s", first, tracker.health, want)
+		}
+	}
+}

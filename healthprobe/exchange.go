@@ -33,6 +33,7 @@ type exchange struct {
 	response *http.Response
 	body     []byte
 
+	certificateVersion   string      // see hostgroup.go
 	certificateRequested atomic.Bool // a renegotiation may set it from the HTTP/2 client
 	unavailable          string      // see Result.Unavailable
 	clockDisputed        bool        // whether the certificate is valid depends on whose clock is used
@@ -185,8 +186,8 @@ func (x *exchange) result() Result {
 		r.maintenance = x.inMaintenance()
 		r.Load = x.loadHeader()
 	}
-	if x.tls != nil && len(x.tls.PeerCertificates) > 0 {
-		r.certificate = x.tls.PeerCertificates[0]
+	if x.tls != nil {
+		r.certificates, r.certificateVersion = x.tls.PeerCertificates, x.certificateVersion
 	}
 	x.addAdditional(&r)
 	r.onlyICMP = r.Answered && !x.reachedPort() && !slices.ContainsFunc(x.additional, (*exchange).reachedPort)

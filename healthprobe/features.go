@@ -40,8 +40,8 @@ func (t *Target) shows(kind int, r Result) bool {
 	case kind == rootPage:
 		return r.Status != 404
 	}
-	covered := func(name string) bool { return r.certificate.VerifyHostname(name) == nil }
-	return len(t.Names) > 0 && r.certificate != nil && (covered(t.serverName()) || slices.ContainsFunc(t.Names, covered))
+	covered := func(name string) bool { return r.certificates[0].VerifyHostname(name) == nil }
+	return len(t.Names) > 0 && len(r.certificates) > 0 && (covered(t.serverName()) || slices.ContainsFunc(t.Names, covered))
 }
 
 // requireFeatures turns a success into a failure if the target has lost a feature.
@@ -56,7 +56,7 @@ func (m *Monitor) requireFeatures(w *watch, r Result) Result {
 		r.Reason = ReasonStatus
 		r.Detail = "status 404, but / used to exist here; if that is intended, set path"
 	}
-	if m.hasLost(w, certificateName, r) && r.certificate != nil {
+	if m.hasLost(w, certificateName, r) && len(r.certificates) > 0 {
 		r.Reason = ReasonTLSNameMismatch
 		r.Detail = clip("the certificate is no longer valid for " + w.target.serverName())
 	}

@@ -36,7 +36,7 @@ func (n *peerNet) Probe(_ context.Context, t Target) Result {
 }
 
 func response(status int, name string) Result {
-	return Result{Reason: ReasonOK, Status: status, certificate: &x509.Certificate{DNSNames: []string{name}}}
+	return Result{Reason: ReasonOK, Status: status, certificates: []*x509.Certificate{{DNSNames: []string{name}}}}
 }
 
 func lenientPeers(ids ...TargetID) (out []Target) {

@@ -3,7 +3,21 @@ package healthprobe
 import (
 	"fmt"
 	"net/http"
+	"slices"
 )
+
+// AsDirect returns a target whose checks a gateway treats like requests for a direct name. They reach the
+// backends of its own location, even if that is out of service.
+func (t Target) AsDirect() Target {
+	if t.Check.Gateway && t.Check.Protocol.Takes(SettingHeaders) {
+		t.Check.Headers = append(slices.Clip(t.Check.Headers), Header{Name: headerProbe, Value: "direct"})
+	}
+	t.Additional = slices.Clone(t.Additional)
+	for i := range t.Additional {
+		t.Additional[i] = t.Additional[i].AsDirect()
+	}
+	return t
+}
 
 // judgeGateway sets the outcome if the headers of a Meridian gateway decide it, and reports whether they do.
 func (x *exchange) judgeGateway() bool {

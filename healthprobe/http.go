@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -15,6 +16,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"meridian/internal/network/tlsclient"
 )
 
 // StatusRange is an inclusive range of HTTP statuses.
@@ -85,6 +88,9 @@ func (p *NetProber) probeHTTP(ctx context.Context, x *exchange) error {
 	}
 	if err := p.roundTrip(x, conn); err != nil {
 		return err
+	}
+	if secure, ok := conn.(*tls.Conn); ok && x.target.HostGroup != "" && !x.clockDisputed {
+		x.certificateVersion = tlsclient.CertificateVersion(x.response.Header, new(secure.ConnectionState()))
 	}
 	if !x.judgeGateway() {
 		x.reason, x.detail = x.judgeResponse()

@@ -1,17 +1,18 @@
 package healthprobe
 
 import (
-	"errors"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"meridian/internal/scrape"
 	"meridian/routing"
 )
 
 // metrics are the metrics of a Monitor. Reasons come from this package only, so
 // the labels are few; targets come from the plan.
 type metrics struct {
+	scrape.Collector
 	up       *prometheus.GaugeVec   // by target: 1 up, 0 down; absent without a verdict
 	probes   *prometheus.CounterVec // by reason
 	duration prometheus.Histogram   // of whole probes
@@ -23,44 +24,22 @@ type metrics struct {
 }
 
 func newMetrics() *metrics {
-	return &metrics{
-		up: prometheus.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "meridian_probe_target_up", Help: "Health of a target as seen by this node: 1 if up, 0 if down. Absent until the health is known.",
-		}, []string{"target"}),
-		probes: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "meridian_probes_total", Help: "Probes finished, by reason.",
-		}, []string{"reason"}),
-		duration: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "meridian_probe_duration_seconds", Help: "Duration of probes.",
-			Buckets: []float64{.001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10},
-		}),
-		lateness: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "meridian_probe_lateness_seconds", Help: "Delay between a probe's scheduled and actual start.",
-			Buckets: []float64{.001, .005, .01, .05, .1, .25, .5, 1, 5},
-		}),
-		dropped: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "meridian_probe_results_dropped_total", Help: "Probe results discarded, by cause: frozen, isolated, unknown.",
-		}, []string{"cause"}),
-		isolated: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "meridian_prober_isolated", Help: "1 while this prober considers itself isolated and abstains from votes.",
-		}),
-		changes: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "meridian_probe_verdicts_total", Help: "Health status changes on this node, by new status.",
-		}, []string{"health"}),
-		asked: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "meridian_probe_references_total", Help: "Connectivity checks against the reference hosts, by result: answered, silent, unasked, none.",
-		}, []string{"anchor"}),
-	}
-}
-
-func (m *metrics) register(r prometheus.Registerer) error {
-	if r == nil {
-		return nil
-	}
-	return errors.Join(
-		r.Register(m.up), r.Register(m.probes), r.Register(m.duration), r.Register(m.lateness),
-		r.Register(m.dropped), r.Register(m.isolated), r.Register(m.changes), r.Register(m.asked),
-	)
+	m := &metrics{}
+	m.up = m.GaugeVec("meridian_probe_target_up",
+		"Health of a target as seen by this node: 1 if up, 0 if down. Absent until the health is known.", "target")
+	m.probes = m.CounterVec("meridian_probes_total", "Probes finished, by reason.", "reason")
+	m.duration = m.Histogram("meridian_probe_duration_seconds", "Duration of probes.",
+		.001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10)
+	m.lateness = m.Histogram("meridian_probe_lateness_seconds", "Delay between a probe's scheduled and actual start.",
+		.001, .005, .01, .05, .1, .25, .5, 1, 5)
+	m.dropped = m.CounterVec("meridian_probe_results_dropped_total",
+		"Probe results discarded, by cause: frozen, isolated, unknown.", "cause")
+	m.isolated = m.GaugeVec("meridian_prober_isolated",
+		"1 while this prober considers itself isolated and abstains from votes.").WithLabelValues()
+	m.changes = m.CounterVec("meridian_probe_verdicts_total", "Health status changes on this node, by new status.", "health")
+	m.asked = m.CounterVec("meridian_probe_references_total",
+		"Connectivity checks against the reference hosts, by result: answered, silent, unasked, none.", "anchor")
+	return m
 }
 
 func (m *metrics) probed(r Result) {

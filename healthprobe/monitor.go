@@ -75,7 +75,7 @@ func New(o Options) (*Monitor, error) {
 		m.vantage.publicReferences[f].prober, m.vantage.peerServers[f].prober = o.ReferenceProber, o.ReferenceProber
 	}
 	m.SetReferences(o.References)
-	if err := m.metrics.register(o.Registerer); err != nil {
+	if err := m.metrics.Register(o.Registerer); err != nil {
 		return nil, fmt.Errorf("registering the metrics of the health monitor: %w", err)
 	}
 	return m, nil
@@ -144,7 +144,10 @@ func (m *Monitor) Follow(row Row, q *Quorum) {
 	now := time.Now()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	q.cutOffUntil = m.vantage.cutOffUntil
+	if !q.cutOffUntil.Equal(m.vantage.cutOffUntil) {
+		q.cutOffUntil = m.vantage.cutOffUntil
+		q.Unsettle(now)
+	}
 	m.assign(q, now)
 	for i := range row.Entries {
 		e := &row.Entries[i]

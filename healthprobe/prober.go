@@ -60,7 +60,8 @@ type Result struct {
 	unhealthy string // the value of headerUnhealthy
 	reused    bool   // another target has started the probe
 
-	certificate *x509.Certificate // the server's; nil without TLS
+	certificates       []*x509.Certificate // the server's chain; empty without TLS
+	certificateVersion string              // see hostgroup.go
 
 	onlyICMP bool // no other protocol got a response, so a NAT router may have replied instead of the target
 }

@@ -65,3 +65,14 @@ func (w *watch) promptEvery(period time.Duration) {
 		w.probeAgain()
 	}
 }
+
+// RecheckDrilled immediately probes the targets whose last failure was simulated, because a drill has ended.
+func (m *Monitor) RecheckDrilled() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, w := range m.watches.byID {
+		if w.last.Reason == ReasonDrill {
+			w.probeAgain()
+		}
+	}
+}

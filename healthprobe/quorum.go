@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"meridian/internal/network/arrivals"
 	"meridian/routing"
 )
 
@@ -80,6 +81,8 @@ type Quorum struct {
 	// doubtConfirmed is true once the others have found this location lost while it doubts its own network.
 	// It lasts as long as the doubts, because the others may see the repair first.
 	doubtConfirmed bool
+
+	decided, unsettled time.Time // the last calls of Decide and Unsettle
 }
 
 // targetHistory is what a Quorum remembers about a target besides its status.
@@ -97,6 +100,7 @@ type targetHistory struct {
 
 	relays          bool // see Subject
 	added           bool // see Quorum.added
+	aging           bool // a vote will change as time passes
 	wasUp           bool
 	notChecked      bool
 	unanchored      bool // the votes do not decide, because no reference responds
@@ -130,10 +134,13 @@ func (h *received) predatesReconnect(e *Entry, interval time.Duration) bool {
 // Receive stores a row, given the time at which it was written. It ignores an older or
 // repeated row and returns false. A row outside the limits is refused.
 func (q *Quorum) Receive(written time.Time, r Row) (bool, error) {
-	if err := r.Validate(); err != nil {
-		return false, fmt.Errorf("receiving a row: %w", err)
-	}
 	old, known := q.rows[r.Observer]
+	repeats := known && r.Repeats(old.row)
+	if !repeats {
+		if err := r.Validate(); err != nil {
+			return false, fmt.Errorf("receiving a row: %w", err)
+		}
+	}
 	if known && !r.newer(old.row) {
 		return false, nil
 	}
@@ -143,6 +150,15 @@ func (q *Quorum) Receive(written time.Time, r Row) (bool, error) {
 	if q.rows == nil {
 		q.rows = make(map[string]received)
 	}
+	next := q.afterRow(old, known, written, r)
+	if q.rows[r.Observer] = next; !repeats || next.at.Sub(old.at) >= rowGrace {
+		q.Unsettle(arrivals.Latest(next.at, q.decided))
+	}
+	return true, nil
+}
+
+// afterRow returns the state of an observer that has sent a row.
+func (q *Quorum) afterRow(old received, known bool, written time.Time, r Row) received {
 	next := received{row: r, written: written, at: written.Add(r.Renewed), reconnected: old.reconnected, cutOff: old.cutOff}
 	// The votes of others can bring a location back before its own rows arrive.
 	returned := q.returned[r.Location]
@@ -157,8 +173,7 @@ func (q *Quorum) Receive(written time.Time, r Row) (bool, error) {
 			next.cutOff = old.at.Add(-rowGrace)
 		}
 	}
-	q.rows[r.Observer] = next
-	return true, nil
+	return next
 }
 
 // WasCutOff reports whether a change of a health status at some time may be due to a loss of this
@@ -171,7 +186,10 @@ func (q *Quorum) WasCutOff(changed time.Time) bool {
 func (q *Quorum) Observers() int { return len(q.rows) }
 
 // Remove drops an observer that has left for good.
-func (q *Quorum) Remove(observer string) { delete(q.rows, observer) }
+func (q *Quorum) Remove(observer string) {
+	delete(q.rows, observer)
+	q.Unsettle(q.decided)
+}
 
 // Stamp writes the current health statuses into r, so that joining nodes can adopt
 // them. Provisional ones are written as Unchecked. r gets entries of its own, because the
@@ -200,6 +218,7 @@ func (q *Quorum) Decide(now time.Time, locations []routing.LocationName, subject
 	held := make(map[TargetID]routing.Health, len(subjects))
 	history := make(map[TargetID]targetHistory, len(subjects))
 	votes := make([]Vote, 0, len(q.rows))
+	changing := slices.ContainsFunc(locations, func(l routing.LocationName) bool { return absent[l] })
 	decide := func(s Subject) Decision {
 		p, built := panels[s.Drilled]
 		if !built {
@@ -223,6 +242,7 @@ func (q *Quorum) Decide(now time.Time, locations []routing.LocationName, subject
 		if decision.Target = s.Target; decision.Electors == 0 {
 			decision.NotChecked = blind
 		}
+		changing = changing || t.mayChange(known, before, &decision)
 		t.update(now, before, &decision, &p)
 		t.steady, t.notChecked = e.steadySince(votes), decision.NotChecked != ""
 		t.place, decision.Moved = s.Place, t.isNewServer() && before == routing.Unchecked
@@ -240,7 +260,10 @@ func (q *Quorum) Decide(now time.Time, locations []routing.LocationName, subject
 		decisions = append(decisions, decision)
 	}
 	followNeighbors(subjects, decisions)
-	q.held, q.history = held, history
+	q.held, q.history, q.decided = held, history, now
+	if changing {
+		q.Unsettle(now)
+	}
 	q.updateLost(now, subjects)
 	return decisions
 }
@@ -261,6 +284,11 @@ func (t *targetHistory) update(now time.Time, before routing.Health, d *Decision
 	case !minority && (d.Cause == CauseHeld || d.Cause == CauseMajority && d.Down > 1):
 		t.provisional = false
 	}
+}
+
+// mayChange reports whether a decision is too recent, or its votes too old, for the quorum to be settled.
+func (t *targetHistory) mayChange(known bool, before routing.Health, d *Decision) bool {
+	return !known || d.Health != before || t.aging
 }
 
 // isNewServer reports whether the target was added or has changed its address, and can be probed.
@@ -316,6 +344,7 @@ func (s Subject) begin(adopted routing.Health) routing.Health {
 // the target's previous address, because rows do not name the address.
 func votesOn(votes []Vote, now time.Time, observers []received, s Subject, t *targetHistory) ([]Vote, routing.Health) {
 	balance, fresh, hint, settled := 0, FreshFor(s.Interval), 0, t.changed.Add(spreadTime)
+	t.aging = false
 	for i := range observers {
 		h := &observers[i]
 		b := Vote{Location: h.row.Location, Abstains: h.row.Abstains, RowAge: now.Sub(h.at), Age: -1}
@@ -324,7 +353,8 @@ func votesOn(votes []Vote, now time.Time, observers []received, s Subject, t *ta
 			h.written.Add(e.Since.Sub(h.row.At)).Before(t.moved)
 		if e != nil && !outdated {
 			b.Health, b.Holding, b.Anchored = e.Health, e.Holding, e.anchored(h.row.Anchor)
-			b.Abstains = b.Abstains || h.predatesReconnect(e, s.Interval)
+			leftover := h.predatesReconnect(e, s.Interval)
+			b.Abstains = b.Abstains || leftover
 			if b.RowAge < rowGrace && !h.at.Before(settled) {
 				b.InForce = e.Held
 			}
@@ -333,6 +363,7 @@ func votesOn(votes []Vote, now time.Time, observers []received, s Subject, t *ta
 			if e.Age >= 0 {
 				b.Age = e.AgeAt(h.row.Renewed, s.Interval) + b.RowAge
 			}
+			t.aging = t.aging || leftover || e.Age >= onSchedule(s.Interval) && b.current(fresh)
 			b.Reason, b.Blind, b.Answered, b.Inferred = e.Reason, e.Reason.blind(), e.Answered, e.Inferred
 			if b.RowAge < fresh {
 				balance += weigh(e.Held)

@@ -64,7 +64,7 @@ const (
 const (
 	ReasonTimeoutConnect Reason = "timeout_connect"
 	ReasonUnreachable    Reason = "unreachable"  // reported by a router
-	ReasonDrill          Reason = "drill"        // a timeout that an outage drill simulates
+	ReasonDrill          Reason = "drill"        // a failure that a drill simulates
 	ReasonNetworkLost    Reason = "network_lost" // the target is in this location, whose traffic in its family has stopped
 )
 

@@ -17,12 +17,18 @@ func onSchedule(interval time.Duration) time.Duration { return interval + time.S
 // Repeats reports whether r differs from an earlier row only in its times, so that
 // renewing the earlier row is as good as sending r.
 func (r Row) Repeats(earlier Row) bool {
-	same := func(a, b Entry) bool {
+	return r.Location == earlier.Location && r.Anchor == earlier.Anchor && r.Abstains == earlier.Abstains &&
+		r.Unanchored == earlier.Unanchored && sameEntries(r.Entries, earlier.Entries)
+}
+
+func sameEntries(a, b []Entry) bool {
+	if len(a) > 0 && len(a) == len(b) && &a[0] == &b[0] { // a renewal keeps the entries
+		return true
+	}
+	return slices.EqualFunc(a, b, func(a, b Entry) bool {
 		a.Age, b.Age = min(a.Age, 0), min(b.Age, 0) // only whether there has been a probe matters
 		return a == b
-	}
-	return r.Location == earlier.Location && r.Anchor == earlier.Anchor && r.Abstains == earlier.Abstains &&
-		r.Unanchored == earlier.Unanchored && slices.EqualFunc(r.Entries, earlier.Entries, same)
+	})
 }
 
 // Failures returns r with only the targets that are failing, down or being held back. It

@@ -13,7 +13,9 @@ import (
 
 // Share marks the targets whose probes are identical. A Monitor schedules them together, and
 // a SharingProber then sends one probe for all of them. Each keeps its own health status.
+// It also sets Target.HostGroup.
 func Share(targets []Target) {
+	groupHosts(targets)
 	var key targetKey
 	first, shared := map[[sha256.Size]byte]*Target{}, map[string]TargetID{}
 	for i := range targets {
@@ -41,7 +43,8 @@ type SharingProber struct {
 	*NetProber
 
 	mu     sync.Mutex
-	recent map[TargetID]*sharedProbe // by Target.Shared
+	recent map[TargetID]*sharedProbe // by Target.Shared or Target.HostGroup
+	hosts  hostChecks
 	pruned time.Time
 }
 
@@ -56,30 +59,41 @@ type sharedProbe struct {
 // Probe implements Prober.
 func (p *SharingProber) Probe(ctx context.Context, t Target) Result {
 	if t.Shared == "" {
-		return p.NetProber.Probe(ctx, t)
+		return p.probeHost(ctx, &t)
 	}
-	probe, first := p.join(t)
-	if first {
-		defer close(probe.done)
+	r := p.share(ctx, t.Shared, &t, func() Result {
 		plain := t
 		plain.Service = ""
-		probe.result = p.NetProber.Probe(ctx, plain)
-		return probe.result.forService(t.Service)
+		return p.probeHost(ctx, &plain)
+	})
+	return r.forService(t.Service)
+}
+
+// share returns the result of the current probe with a key. If t cannot use that one, it calls send.
+func (p *SharingProber) share(ctx context.Context, key TargetID, t *Target, send func() Result) Result {
+	probe, first := p.join(key, t)
+	if first {
+		defer close(probe.done)
+		probe.result = send()
+		return probe.result
 	}
 	if await.Done(ctx, probe.done) != nil {
 		return Result{At: time.Now(), Reason: ReasonCanceled}
 	}
 	if probe.result.Reason == ReasonCanceled { // only the target that started it has lost interest
-		return p.Probe(ctx, t)
+		return p.share(ctx, key, t, send)
 	}
-	r := probe.result.forService(t.Service)
+	r := probe.result
 	r.reused = true
 	return r
 }
 
 // join returns the probe that a target uses, and whether the caller has to send it.
-func (p *SharingProber) join(t Target) (probe *sharedProbe, first bool) {
-	now := time.Now()
+func (p *SharingProber) join(key TargetID, t *Target) (probe *sharedProbe, first bool) {
+	now, user := time.Now(), t.ID
+	if key == t.HostGroup {
+		user = cmp.Or(t.Shared, t.ID) // all of these targets get the result
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.recent == nil {
@@ -89,12 +103,12 @@ func (p *SharingProber) join(t Target) (probe *sharedProbe, first bool) {
 		p.pruned = now
 		maps.DeleteFunc(p.recent, func(_ TargetID, old *sharedProbe) bool { return now.After(old.until) })
 	}
-	probe = p.recent[t.Shared]
-	if first = probe == nil || now.After(probe.until) || probe.users[t.ID]; first {
+	probe = p.recent[key]
+	if first = probe == nil || now.After(probe.until) || probe.users[user]; first {
 		window := min(MinInterval, cmp.Or(t.Check.FastInterval, MinInterval)) / 2
 		probe = &sharedProbe{until: now.Add(window), users: map[TargetID]bool{}, done: make(chan struct{}), result: Result{At: now, Reason: ReasonPanic}}
-		p.recent[t.Shared] = probe
+		p.recent[key] = probe
 	}
-	probe.users[t.ID] = true
+	probe.users[user] = true
 	return probe, first
 }

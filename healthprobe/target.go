@@ -18,7 +18,7 @@ type TargetID string
 
 // Limits of a set of targets.
 const (
-	MaxTargets  = 20000 // targets of one Monitor
+	MaxTargets  = 60000 // targets of one Monitor
 	maxTargetID = 512   // bytes of a TargetID
 	maxHostName = 253   // bytes of a host name (RFC 1035 §2.3.4)
 )
@@ -55,6 +55,10 @@ type Target struct {
 	Service string
 	// Shared is equal for targets whose probes are identical, and otherwise empty. See Share.
 	Shared TargetID
+	// AnyHost is set if the response is the same for every host name, as on the status path of a gateway.
+	AnyHost bool
+	// HostGroup is equal for targets with AnyHost whose probes differ only in the host name. See Share.
+	HostGroup TargetID
 }
 
 // Validate reports the first thing wrong with t.

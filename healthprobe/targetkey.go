@@ -36,7 +36,8 @@ func (k targetKey) probe(t *Target) targetKey {
 // evaluation appends the other settings.
 func (k targetKey) evaluation(t *Target) targetKey {
 	c := &t.Check
-	k = k.texts(string(t.ID), string(t.Location), t.Node, t.Service, string(t.Shared)).flags(c.HoldDown.Off)
+	k = k.texts(string(t.ID), string(t.Location), t.Node, t.Service, string(t.Shared), string(t.HostGroup))
+	k = k.flags(c.HoldDown.Off, t.AnyHost)
 	k = k.texts(t.Peers).numbers(int64(len(t.Names))).texts(t.Names...)
 	k = k.numbers(int64(c.HoldDown.Start), int64(c.HoldDown.Most), int64(c.HoldDown.Memory))
 	return k.numbers(int64(c.Tolerated), int64(c.Rise), int64(c.Failback), int64(c.Initial))

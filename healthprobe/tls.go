@@ -32,6 +32,9 @@ func (p *NetProber) secure(ctx context.Context, x *exchange, conn net.Conn, alpn
 	defer func() { x.phases.TLS = time.Since(start) }()
 	config := tlsclient.Config(x.target.serverName(), x.target.Check.AllowLegacy)
 	config.NextProtos = alpn
+	if x.target.HostGroup != "" { // gateways do not renegotiate, and allowing it disables tlsclient.CertificateVersion
+		config.Renegotiation = tls.RenegotiateNever
+	}
 	// Unlike Certificates, this sends the certificate even if the server names other CAs.
 	config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 		x.certificateRequested.Store(true)

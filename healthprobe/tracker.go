@@ -141,7 +141,8 @@ func (t *Tracker) succeed(now time.Time, r Result) (Transition, bool) {
 // With manual failback, DNS returns a held location if the last healthy one fails too. After that one
 // recovers, both can be held down, and each needs its own release.
 func (t *Tracker) mayRise(r Result) bool {
-	if t.streak.count < t.check.rise() {
+	onlySimulated := t.freed && t.reason == ReasonDrill
+	if t.streak.count < t.check.rise() && !onlySimulated {
 		return false
 	}
 	if t.freed {

@@ -43,6 +43,25 @@ func (m *Monitor) Verdicts() []Verdict {
 	return all
 }
 
+// Unhealthy returns the verdicts of the targets that are not simply up, and the number of all targets.
+func (m *Monitor) Unhealthy() (verdicts []Verdict, targets int) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, w := range m.watches.sorted {
+		if !w.passes() || w.doubted || w.last.Unavailable != "" {
+			verdicts = append(verdicts, w.verdict(nil))
+		}
+	}
+	return verdicts, len(m.watches.sorted)
+}
+
+// Abstains returns Row.Abstains.
+func (m *Monitor) Abstains() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.self.isolated || m.slow
+}
+
 // EachVerdict is like Verdicts for frequent callers. The verdicts are not all from the same moment,
 // and their Addresses are valid only until yield returns.
 func (m *Monitor) EachVerdict(yield func(Verdict) bool) {
@@ -103,7 +122,9 @@ func (m *Monitor) row(now time.Time) Row {
 	for _, w := range m.watches.sorted {
 		r.Entries = w.appendAddressEntries(r.Entries, now)
 	}
-	slices.SortFunc(r.Entries, func(a, b Entry) int { return cmp.Compare(a.Target, b.Target) })
+	if len(r.Entries) > len(m.watches.sorted) {
+		slices.SortFunc(r.Entries, func(a, b Entry) int { return cmp.Compare(a.Target, b.Target) })
+	}
 	return r
 }
 

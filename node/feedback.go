@@ -3,16 +3,19 @@ package node
 import (
 	"context"
 	"net/netip"
+	"time"
 
 	"meridian/admin/api"
 	"meridian/dnsserver"
 	"meridian/gateway/l4"
 	"meridian/gateway/pipeline"
 	"meridian/healthprobe"
+	"meridian/internal/drill"
 	"meridian/node/decide"
 	"meridian/node/declare"
 	"meridian/node/declare/delegation"
 	"meridian/node/observe"
+	"meridian/node/report"
 	"meridian/node/serve"
 	"meridian/node/state/snapshot"
 	"meridian/routing"
@@ -23,16 +26,20 @@ import (
 type feedback struct {
 	declare.Probes
 	declare.Elections
+	declare.Playbooks
+	declare.Forecasts
 	requestPipeline
 	gatewaySockets
 	gatewayInspector
 	nameServer
 	relayCheck
 	routedAddresses
+	pastTraffic
+	decide.Timeline
 }
 
-func (f *feedback) connect(o *observe.Stage, d *decide.Stage, s *serve.Stage) {
-	*f = feedback{o, d.Active, s.APIs, s.Edge, s.Inspector, s.DNS, s.RelayCheck, s.Routes}
+func (f *feedback) connect(o *observe.Stage, d *decide.Stage, s *serve.Stage, r *report.Stage) {
+	*f = feedback{o, d.Active, d.Playbooks, d.Forecasts, s.APIs, s.Edge, s.Inspector, s.DNS, s.RelayCheck, s.Routes, r.Incidents, r.Timeline}
 }
 
 type requestPipeline interface {
@@ -62,4 +69,8 @@ type relayCheck interface {
 
 type routedAddresses interface {
 	ProbeAddress(*healthprobe.Check, netip.Addr) (netip.Addr, error)
+}
+
+type pastTraffic interface {
+	History(ctx context.Context, since, until time.Time, read func(*drill.History)) ([]string, error)
 }

@@ -87,7 +87,7 @@ func build(b *base.Stage, o Options) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	fb.connect(observed, decided, served)
+	fb.connect(observed, decided, served, reported)
 	st.AfterSnapshot.Add(afterPlans(b.Group, o.Settled))
 	if o.Ballast && o.Config.Gateway != nil {
 		keepBallast(b.Group, served.Edge)

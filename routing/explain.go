@@ -238,9 +238,11 @@ func (t *Trace) String() string {
 		answer = "CNAME " + o.CNAME
 	}
 	answer = cmp.Or(answer, "no answer")
-	fmt.Fprintf(&b, "=> %s  ttl %d  scope /%d  reason %s  from %s\n",
-		answer, o.TTL, o.Scope, o.Reason, strings.Join(o.Endpoints, " "))
-	return b.String()
+	fmt.Fprintf(&b, "=> %s  ttl %d  scope /%d  reason %s", answer, o.TTL, o.Scope, o.Reason)
+	if len(o.Endpoints) > 0 {
+		b.WriteString("  from " + strings.Join(o.Endpoints, " "))
+	}
+	return b.String() + "\n"
 }
 
 func (t *Step) write(b *strings.Builder) {

@@ -15,7 +15,7 @@ type AuditEntry struct {
 	Remote    string       `json:"remote,omitempty" doc:"Address that the request came from, or socket for the Unix socket" example:"203.0.113.7"`
 	Method    string       `json:"method,omitempty"`
 	Path      string       `json:"path,omitempty"`
-	Operation string       `json:"operation" doc:"API operation, or audit_gap or audit_pruned for entries about the log itself" example:"patchLocation"`
+	Operation string       `json:"operation" doc:"API operation, or audit_gap, audit_skipped or audit_pruned for entries about the log itself" example:"patchLocation"`
 	Target    string       `json:"target,omitempty" example:"location/westus2"`
 	Reason    string       `json:"reason,omitempty" doc:"Reason that the caller gave"`
 	Bypass    List[string] `json:"bypass,omitempty" nullable:"false" doc:"Safety checks that were skipped"`
@@ -39,6 +39,8 @@ type AuditHead struct {
 	Seq    uint64 `json:"seq"`
 	Hash   string `json:"hash"`
 	Missed uint64 `json:"missed,omitempty" doc:"Number of entries that could not be written since the last successful write"`
+
+	Skipped uint64 `json:"skipped,omitempty" doc:"Number of rejected requests since the last entry that were not logged because of rate limiting"`
 }
 
 // Audit is a page of an audit log, oldest first.
@@ -46,6 +48,7 @@ type Audit struct {
 	Entries List[AuditEntry] `json:"entries" nullable:"false"`
 	Head    AuditHead        `json:"head"`
 	Oldest  uint64           `json:"oldest" doc:"Sequence number of the oldest stored entry, or 0 if the log is empty"`
+	Page
 }
 
 // AuditReport is the result of verifying an audit log.
@@ -72,11 +75,13 @@ type AuditFault struct {
 // AuditQuery selects a page of the merged audit log. Empty filters match all entries.
 type AuditQuery struct {
 	Node   string    `query:"node" maxLength:"63" doc:"Return only the entries of this node"`
-	Caller string    `query:"caller" maxLength:"1024" doc:"Return only the entries with this principal or subject"`
+	Caller string    `query:"caller" maxLength:"1024" doc:"Return only the entries with this principal or subject. The prefix of a principal, such as token:, is optional"`
 	Since  time.Time `query:"since" doc:"Return only the entries at or after this time"`
 	Until  time.Time `query:"until" doc:"Return only the entries at or before this time"`
 	Before string    `query:"before" maxLength:"128" doc:"Cursor from the field older of the previous page"`
 	Limit  int       `query:"limit" default:"100" minimum:"1" maximum:"1000" doc:"Maximum number of entries to return"`
+
+	Operation string `query:"operation" maxLength:"64" doc:"Return only the entries of this operation, ignoring case" example:"patchLocation"`
 }
 
 // ClusterAudit is a page of the merged audit logs of all nodes.

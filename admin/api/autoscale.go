@@ -73,6 +73,7 @@ type AutoscaleList struct {
 // Scalings lists scaling operations, newest first.
 type Scalings struct {
 	Scalings List[Scaling] `json:"scalings" nullable:"false"`
+	Page
 }
 
 // UnitsOrder is a request to set the number of units.

@@ -16,7 +16,7 @@ type Cause struct {
 	Severity string `json:"severity" enum:"critical,warning,info" doc:"Highest severity of its problems"`
 	Text     string `json:"text" doc:"The summary, the time and the effect together"`
 
-	Summary string     `json:"summary" example:"Japan East is unreachable"`
+	Summary string     `json:"summary" example:"japaneast is unreachable"`
 	Failure bool       `json:"failure,omitempty" doc:"Whether the summary describes failed checks. Otherwise it is the text of the main problem"`
 	Since   *time.Time `json:"since,omitempty" doc:"Estimated start of the failure. If several locations failed, when the last one did"`
 	Effect  string     `json:"effect,omitempty" example:"8 services moved, and 2 did not because they have no health check."`
@@ -34,6 +34,8 @@ type Cause struct {
 type AffectedService struct {
 	Profile string `json:"profile"`
 	Effect  string `json:"effect" enum:"moved,sameLocation,standby,unchecked,noAlternative,undetected" doc:"moved: its clients get other addresses. sameLocation: they get the other gateways of the location. standby: they did not use the endpoint. The other values say why they are still sent there"`
+
+	SentTo List[string] `json:"sentTo,omitempty" nullable:"false" doc:"If it has moved, the IDs of the locations in its DNS answers. An endpoint that is in no location is named instead"`
 }
 
 // The kinds of cause.
@@ -69,7 +71,7 @@ func CauseWidth(id string) int {
 
 // Compose sets Effect and Text from the other fields.
 func (c *Cause) Compose() {
-	c.Effect, c.Text = effectText(c.Services), c.Summary
+	c.Effect, c.Text = effectText(c.Services)+destinationText(c.Services), c.Summary
 	if !c.Failure {
 		return
 	}
@@ -112,6 +114,26 @@ func (s *Status) CompleteCauses() {
 	slices.SortStableFunc(s.Causes, func(a, b Cause) int {
 		return catalogue.Rank(a.Severity) - catalogue.Rank(b.Severity)
 	})
+}
+
+// destinationText says where the clients of the services that have moved are sent.
+func destinationText(services []AffectedService) string {
+	const maxNamed = 8
+	var names []string
+	for _, s := range services {
+		names = append(names, s.SentTo...)
+	}
+	slices.Sort(names)
+	if names = slices.Compact(names); len(names) > maxNamed {
+		names = append(names[:maxNamed-1], fmt.Sprint(len(names)-maxNamed+1, " others"))
+	}
+	switch last := len(names) - 1; {
+	case last < 0:
+		return ""
+	case last > 0:
+		names = []string{strings.Join(names[:last], ", "), names[last]}
+	}
+	return " Clients are now sent to " + strings.Join(names, " and ") + "."
 }
 
 // effectText says how many services have moved, and why the others have not.

@@ -2,6 +2,9 @@ package api
 
 import (
 	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
 	"strings"
 	"time"
 )
@@ -26,6 +29,13 @@ type ChangeOptions struct {
 	Names   string        // names whose records the caller may set, as Principal.Names; not sent
 	Key     string        // Idempotency-Key; used by client and server, not by sources
 
+	// IfState is the Change.State of a dry run. The change is refused if a dry run would now give another.
+	IfState string `json:",omitempty"`
+	// StateChecked is set by the server, to the time at which it began to check IfState.
+	StateChecked time.Time `json:"-"`
+	// Forecast is set by the server if a dry run should have a forecast, which has to wait for other nodes.
+	Forecast bool `json:"-"`
+
 	// Profiles limits the caller to the objects of these profiles. It is empty if the caller is unrestricted.
 	Profiles []string `json:",omitempty"`
 	// AllowedAddresses are the destinations that a limited caller may add. The server sets them from the token.
@@ -37,6 +47,9 @@ type ChangeOptions struct {
 // UsePermanentCredential is the advice for a change that needs a credential which does not expire.
 const UsePermanentCredential = "use an admin token that does not expire, " +
 	"or run the command as root on a node without signing in"
+
+// IsPreview reports whether this is a dry run that someone will read, rather than the check of IfState.
+func (t ChangeOptions) IsPreview() bool { return t.DryRun && t.StateChecked.IsZero() }
 
 // NewChange describes a change that a node accepts now. Reached is true until the caller waits for other nodes.
 func (t ChangeOptions) NewChange(kind, object, node string) Change {
@@ -73,13 +86,20 @@ type Change struct {
 	Reached  bool           `json:"reached" doc:"Whether all requested nodes have applied the change"`
 	Noop     bool           `json:"noop,omitempty" doc:"Whether the request left everything as it was"`
 	DryRun   bool           `json:"dryRun,omitempty" doc:"Whether this was a dry run, which changes nothing"`
+	State    string         `json:"state,omitempty" doc:"In a dry run, the version of the state that the change depends on. Send it as ifState"`
 	Held     string         `json:"held,omitempty" doc:"Reason that the change is held, if it is"`
 	Notes    List[string]   `json:"notes,omitempty" nullable:"false" doc:"Additional information"`
 	Findings List[Finding]  `json:"findings,omitempty" nullable:"false" doc:"Findings of the checks that ran before the change"`
 	Answers  *AnswerChanges `json:"answers,omitempty" doc:"Effect on DNS answers. Included only for dry runs and plan changes"`
-	Forecast *Forecast      `json:"forecast,omitempty" doc:"Predicted effect on clients. Included only for dry runs that disable or enable a location"`
+	Forecast *Forecast      `json:"forecast,omitempty" doc:"Predicted effect on clients. Included only for dry runs of overrides and drills that move clients"`
 
 	Deletions []ResourceChange `json:"deletions,omitempty" doc:"Changes that will finish the removal of a location"`
+}
+
+// StateOf returns a Change.State that depends on the printed form of its arguments.
+func StateOf(parts ...any) string {
+	sum := sha256.Sum256(fmt.Appendln(nil, parts...))
+	return hex.EncodeToString(sum[:8])
 }
 
 // Ordered returns the change itself.
@@ -147,4 +167,5 @@ type AnswerChange struct {
 // Changes is a list of changes, newest first.
 type Changes struct {
 	Changes List[Change] `json:"changes" nullable:"false"`
+	Page
 }

@@ -5,10 +5,11 @@ import "time"
 // DrillOrder is a request to start a drill, which disables a location temporarily and
 // measures the effect.
 type DrillOrder struct {
-	Location   string            `json:"location" minLength:"1" maxLength:"255" doc:"ID or name of the location"`
+	Location   string            `json:"location,omitempty" minLength:"1" maxLength:"255" doc:"ID or name of the location. Required unless playbook is set"`
+	Playbook   string            `json:"playbook,omitempty" minLength:"1" maxLength:"63" doc:"Playbook to rehearse. It excludes profile, for, share and the modes other than drain"`
 	Profile    string            `json:"profile,omitempty" minLength:"1" maxLength:"253" doc:"Profile to drill. By default, the drill covers the whole location"`
 	Mode       string            `json:"mode,omitempty" enum:"drain,loss,outage" default:"drain" doc:"drain: DNS changes immediately and late requests are relayed. loss: DNS changes immediately and late requests are refused. outage: probes and requests fail, and health checks have to detect it"`
-	For        string            `json:"for" minLength:"1" maxLength:"32" doc:"Duration of the drill, such as 10m or PT10M" example:"10m"`
+	For        string            `json:"for,omitempty" minLength:"1" maxLength:"32" doc:"Duration of the drill, such as 10m or PT10M. Required unless playbook is set" example:"10m"`
 	Share      string            `json:"share,omitempty" maxLength:"16" doc:"Share of the location's clients to move. The default is all" example:"20%"`
 	Hypothesis *DrillHypothesis  `json:"hypothesis,omitempty" doc:"Limits that the drill must stay within to count as met"`
 	Block      List[DrillSignal] `json:"block,omitempty" nullable:"false" maxItems:"16" doc:"Signals that must be good for the drill to start"`
@@ -60,7 +61,7 @@ type Drill struct {
 	Reason     string            `json:"reason,omitempty"`
 	Schedule   string            `json:"schedule,omitempty" doc:"Schedule that started the drill"`
 	At         time.Time         `json:"startedAt"`
-	Until      time.Time         `json:"until" doc:"Time at which the drill ends automatically"`
+	Until      time.Time         `json:"until,omitzero" doc:"Time at which the drill ends automatically. Absent for a playbook"`
 	Ended      *time.Time        `json:"endedAt,omitempty"`
 	AbortedBy  string            `json:"abortedBy,omitempty" doc:"Caller or signal that aborted the drill"`
 	Hypothesis *DrillHypothesis  `json:"hypothesis,omitempty"`
@@ -72,9 +73,12 @@ type Drill struct {
 	Arrivals   *Arrivals         `json:"arrivals,omitempty" doc:"Traffic that still reached the location. Not included in lists"`
 	Verdict    string            `json:"verdict,omitempty" enum:"met,not_met,not_measurable" doc:"Whether the limits were met, once the drill has ended"`
 
+	Playbook *PlaybookRun `json:"playbook,omitempty" doc:"Progress of the playbook, if the drill runs one"`
+
 	Provisional      bool         `json:"provisional,omitempty" doc:"The drill has just ended, and requests in progress can still change the result"`
 	Incomplete       List[string] `json:"incomplete,omitempty" nullable:"false" doc:"Reasons why some requests were not counted, which makes the error counts lower bounds. Not included in lists"`
 	Regressions      List[string] `json:"regressions,omitempty" nullable:"false" doc:"Request counts that are clearly worse than before the drill. If there are any, the result is not_met"`
+	UnmetLimits      List[string] `json:"unmetLimits,omitempty" nullable:"false" doc:"Limits that were not met or could not be measured, each with its result. Not included in lists"`
 	Stayed           List[string] `json:"stayed,omitempty" nullable:"false" doc:"Profiles whose DNS answers still contained the location. Not included in lists"`
 	DetectionSeconds *float64     `json:"detectionSeconds,omitempty" doc:"Outage mode: time until the last node marked the location as down. Not included in lists"`
 	DNSSeconds       *float64     `json:"dnsSeconds,omitempty" doc:"Time until no name server returned the location. Not included in lists"`
@@ -100,12 +104,17 @@ type DrillPoint struct {
 	Answers  float64 `json:"answers" minimum:"0" maximum:"1" doc:"Share of DNS answers that contain the location"`
 	Arrivals float64 `json:"arrivals" minimum:"0" maximum:"1" doc:"Share of requests that arrive at the location"`
 	Errors   uint64  `json:"errors" doc:"Number of requests that failed in any location since the previous point"`
+
+	NoAnswers  bool `json:"noAnswers,omitempty" doc:"Whether no DNS answers were recorded, so that their share is unknown"`
+	NoArrivals bool `json:"noArrivals,omitempty" doc:"Whether no requests were recorded, so that their share is unknown"`
 }
 
 // Drills lists drills, newest first.
 type Drills struct {
 	Drills    List[Drill]         `json:"drills" nullable:"false"`
 	Schedules List[DrillSchedule] `json:"schedules" nullable:"false"`
+	Playbooks List[Playbook]      `json:"playbooks,omitempty" nullable:"false"`
+	Page
 }
 
 // DrillSchedule is a scheduled drill.

@@ -24,12 +24,14 @@ type Event struct {
 	Reason    string   `json:"reason,omitempty" doc:"Reason that the author gave, or the cause of an automatic change"`
 
 	OwnView bool `json:"ownView,omitempty" doc:"Whether only nodes that were cut off from the others saw it, so that it may not have happened"`
+	Planned bool `json:"planned,omitempty" doc:"Whether planned work explains the event, so that it is neither a failure nor a recovery"`
 
 	Began   *time.Time `json:"began,omitempty" doc:"For target_down and backend_down, the estimated start of the failure"`
 	Cause   string     `json:"cause,omitempty" doc:"For target_down, the ID of its cause in the status of that time"`
 	Address string     `json:"address,omitempty" doc:"For target_down, the address or host name that was probed"`
 
-	// Services lists, for the target_down of a gateway, the services that depend on it.
+	// Services lists, for the target_down of a gateway, the services that depend on it. For the step of a
+	// playbook, it lists those that the playbook moves.
 	Services []string `json:"-"`
 
 	// Key is set when recording an event that has an identity, such as a plan version. The timeline
@@ -41,6 +43,9 @@ type Event struct {
 func (e *Event) Classify() {
 	if e.Type = catalogue.EventOf(e.Kind).Type; e.By != "" && e.Type == catalogue.Other {
 		e.Type = catalogue.Change
+	}
+	if e.Planned {
+		e.Type = catalogue.Other
 	}
 }
 
@@ -57,7 +62,7 @@ const EventLost = "events_lost"
 type Events struct {
 	Events List[Event] `json:"events" nullable:"false"`
 	Lost   bool        `json:"lost,omitempty" doc:"Whether some events after the requested ID are no longer stored"`
-	More   bool        `json:"more,omitempty" doc:"Whether the period has earlier events that exceed the limit"`
+	More   bool        `json:"more,omitempty" doc:"Whether there are more events than the limit: earlier ones in the timeline, or later ones in the node's log"`
 	Notes  []string    `json:"notes,omitempty" doc:"Reasons why the timeline may be incomplete"`
 
 	Timeline bool `json:"timeline,omitempty" doc:"Whether the events come from the cluster's timeline, rather than the node's event log"`
@@ -68,14 +73,16 @@ type EventQuery struct {
 	Since, Until time.Time // inclusive
 	Profile      string
 	Location     string // an ID
+	Type         string // as in Event
 	Limit        int    // the newest events are kept
 
+	Kinds   []string          // if set, only events of these kinds are listed
 	Visible func(*Event) bool // an additional filter, which sees only Subject, Profiles and Locations
 }
 
-// Filtered reports whether q has a period, a profile or a location.
+// Filtered reports whether q has a period, a profile, a location or a type.
 func (q EventQuery) Filtered() bool {
-	return !q.Since.IsZero() || !q.Until.IsZero() || q.Profile != "" || q.Location != ""
+	return !q.Since.IsZero() || !q.Until.IsZero() || q.Profile != "" || q.Location != "" || q.Type != ""
 }
 
 // Covers reports whether t is within the period.

@@ -10,3 +10,10 @@ const FindingOutOfContact = "outOfContact"
 
 // FindingUnknownCheck is the Finding.Rule of a change whose bypass has a name that skips no safety check.
 const FindingUnknownCheck = "unknownCheck"
+
+// FindingCurrentState is the Finding.Rule with which a dry run describes an existing override of its object,
+// or its active location.
+const FindingCurrentState = "currentState"
+
+// Refusal is the Finding.Severity of a check that would reject or hold a change.
+const Refusal = "refusal"

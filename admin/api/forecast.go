@@ -33,6 +33,7 @@ type Forecast struct {
 	Locations List[ForecastLocation] `json:"locations" nullable:"false" doc:"Totals for each location over all profiles, including gateway load"`
 	Steering  *ForecastSteering      `json:"steering,omitempty" doc:"Automatic steering before and after the change"`
 	Warnings  List[string]           `json:"warnings" nullable:"false" doc:"Risks to consider before making the change" example:"[\"Japan East would get 2.1 times its present clients: 130 % of its capacity\"]"`
+	Profile   string                 `json:"profile,omitempty" doc:"The profile that text is about, if the change is limited to one"`
 	Text      string                 `json:"text" doc:"The result as a sentence" example:"41 % of the clients go elsewhere"`
 }
 

@@ -96,7 +96,7 @@ type Bundle struct {
 	Version  *PlanVersion `json:"version,omitempty" doc:"Version of the plan. In a request, the plan from which the document was exported"`
 	Document string       `json:"document" minLength:"1" redact:"no" doc:"The service document. Requests can use YAML or JSON, and responses use canonical JSON"`
 	Name     string       `json:"name,omitempty" maxLength:"255" doc:"File name to use in error messages" example:"service.yaml"`
-	Files    List[File]   `json:"files,omitempty" nullable:"false" maxItems:"10000"`
+	Files    List[File]   `json:"files,omitempty" nullable:"false" maxItems:"20000"`
 
 	Source    string       `json:"source,omitempty" maxLength:"255" doc:"Name under which the document is remembered, so that the next request applies only what has changed in it. Default: name"`
 	Overwrite List[string] `json:"overwrite,omitempty" nullable:"false" maxItems:"1000" doc:"Objects for which the document takes precedence over the changes of others, such as backend/pay-eu, or all"`
@@ -149,6 +149,7 @@ type PlanEntry struct {
 // PlanHistory lists plans, newest first.
 type PlanHistory struct {
 	Plans List[PlanEntry] `json:"plans" nullable:"false"`
+	Page
 }
 
 // PlanDiff compares two plans.

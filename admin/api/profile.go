@@ -17,6 +17,8 @@ type Profile struct {
 	Failing   bool         `json:"failing,omitempty" doc:"Whether the service has the problem service_failing"`
 	FailingIn List[string] `json:"failingIn,omitempty" nullable:"false" doc:"Locations where its application fails"`
 
+	DirectNames map[string]string `json:"directNames,omitempty" doc:"Host names that test the service in one location, even if that is disabled, by location ID. Absent from lists"`
+
 	Active *ActiveLocation `json:"active,omitempty" doc:"Active location. Absent unless the profile has singleActive"`
 
 	Monitor   *MonitorConfig `json:"monitorConfig,omitempty" doc:"Probe settings. Absent if the profile has no probed endpoints"`
@@ -120,6 +122,6 @@ type Failover struct {
 
 // Profiles is a list of profiles.
 type Profiles struct {
-	Profiles List[Profile] `json:"profiles" nullable:"false" doc:"Profiles in plan order, up to the limit"`
-	Total    int           `json:"total"`
+	Profiles List[Profile] `json:"profiles" nullable:"false" doc:"Profiles in plan order"`
+	Total    int           `json:"total" doc:"Number of profiles, including those beyond the limit"`
 }

@@ -84,7 +84,7 @@ type RequestMember struct {
 	Priority   int     `json:"priority"`
 	Weight     int     `json:"weight"`
 	Rank       int     `json:"rank,omitempty" doc:"Rank of the member's region with prefer: region. Lower is nearer"`
-	Why        string  `json:"why" doc:"Reason that the member was or was not chosen: chosen, next, standby, outlier, probesFail, noReadyPods, locationDisabled, locationLost, outsideBoundary, standbyLocation, refused, disabled, or the state of its breaker" example:"open"`
+	Why        string  `json:"why" doc:"Reason that the member was or was not chosen: chosen, next, standby, outlier, probesFail, noReadyPods, locationDisabled, locationLost, outsideBoundary, standbyLocation, otherLocation, refused, disabled, or the state of its breaker" example:"open"`
 	RetryAfter float64 `json:"retryAfterSeconds,omitempty"`
 	Breaker    Breaker `json:"breaker"`
 	Pods       []Pod   `json:"pods,omitempty" doc:"Pods that share the traffic, if the backend is a Kubernetes Service"`

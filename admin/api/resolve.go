@@ -34,9 +34,10 @@ type ResolveResult struct {
 
 	Rcode      string       `json:"rcode" doc:"Response code" example:"NOERROR"`
 	Answers    List[Record] `json:"answers" nullable:"false" doc:"Records of the answer section"`
-	TTL        uint32       `json:"ttl" doc:"TTL of the answer in seconds"`
+	TTL        uint32       `json:"ttl" doc:"TTL of the answer in seconds, or the negative TTL if it has no records"`
 	Scope      int          `json:"scope" minimum:"0" maximum:"128" doc:"ECS scope prefix length of the answer. It is 0 if all clients get the same answer"`
 	Reason     string       `json:"reason" doc:"Code for the reason for this answer" example:"available"`
+	Why        string       `json:"why,omitempty" doc:"The reason in words" example:"the profile is disabled"`
 	Profile    string       `json:"profile,omitempty" doc:"Profile that produced the answer. Absent for static records"`
 	Endpoints  List[string] `json:"endpoints" nullable:"false" doc:"Endpoints behind the answer, as profile/endpoint" example:"[\"contoso/westus2\"]"`
 	Block      string       `json:"block,omitempty" doc:"Network in the location table that contains the client" example:"203.0.113.0/24"`
@@ -47,9 +48,18 @@ type ResolveResult struct {
 	TraceText string          `json:"traceText,omitempty" doc:"The trace as readable text. Included only with explain=true"`
 	Latency   *ResolveLatency `json:"latency,omitempty" doc:"Round-trip times of the client; only with explain=true, if a Performance profile took part in the decision"`
 
+	WithoutSubnet *ResolverAnswer `json:"withoutSubnet,omitempty" doc:"Answer for a resolver that sends no client subnet. Included only with explain=true, if it is different"`
+
 	At     *time.Time     `json:"at,omitempty" doc:"Time that was replayed. If it is present, the fields above describe the most likely answer of the first group"`
 	Groups []ResolveGroup `json:"groups,omitempty" doc:"Name servers that agreed at that time. Groups that were answering come first, then those with fewer notes, then larger ones"`
 	Notes  []string       `json:"notes,omitempty" doc:"Reasons why the replay as a whole may be incomplete"`
+}
+
+// ResolverAnswer is the answer to a query that is routed by the address of its resolver.
+type ResolverAnswer struct {
+	Resolver string       `json:"resolver" doc:"Address of the resolver. Unless the request names one, it is the client's address"`
+	Rcode    string       `json:"rcode" doc:"Response code" example:"NOERROR"`
+	Answers  List[Record] `json:"answers" nullable:"false" doc:"Records of the answer section"`
 }
 
 // Values of ResolveGroup.Status.

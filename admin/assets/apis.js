@@ -9,9 +9,11 @@ export const title = "APIs";
 
 const maxExpanded = 5; // if there are more APIs, their routes and policies start collapsed
 
-export function render() {
+export function render({ limited }) {
+  const none = limited ? "No API belongs only to the profiles of this token. Other APIs are not shown."
+    : ["The plan has no APIs. To add one, list it under ", h("code", null, "apis"), " in the service document."];
   return whenLoaded(read("/v1/apis"), ({ apis }) => (apis.length === 0
-    ? h("section", null, h("p", null, "The plan has no APIs. To add one, list it under ", h("code", null, "apis"), " in the service document."))
+    ? h("section", null, h("p", null, none))
     : apis.map((api) => apiSection(api, apis.length <= maxExpanded))));
 }
 
@@ -19,7 +21,7 @@ function apiSection(api, expanded) {
   const details = h("div", { class: "split even" },
     h("div", null, h("h3", null, "Routes"), routeTable(api)),
     h("div", null, h("h3", null, "Policies"), policyOutline(api.policies)));
-  return h("section", { class: "api" },
+  return h("section", { key: api.name, class: "api" },
     h("div", { class: "heading" }, h("h2", null, api.displayName), h("code", null, api.path), api.displayName !== api.name && note(api.name)),
     h("dl", null,
       definition("Hosts", api.hosts.join(", ") || "any"),
@@ -62,7 +64,8 @@ function elementList(elements) {
   for (const { element, key, depth, scope, file, line } of elements) {
     lists[depth] ??= lists[depth - 1].lastChild.appendChild(h("ol"));
     lists.length = depth + 1;
-    lists[depth].append(h("li", null, h("code", null, key ?? element), " ", h("span", { class: "quiet small" }, `${file}:${line}`, scope === "global" && " (global)")));
+    lists[depth].append(h("li", { key: `${element} ${file}:${line}` }, h("code", null, key ?? element), " ",
+      h("span", { class: "quiet small" }, `${file}:${line}`, scope === "global" && " (global)")));
   }
   return root;
 }

@@ -1,20 +1,21 @@
 // Backends: pools, circuit breakers and addresses at every gateway, plus TCP and UDP
 // listeners and certificates.
 
-import { resetBreaker, toggleBackend } from "./actions.js";
 import { read, readFromPeers } from "./cache.js";
-import { badge, note, section, table, truncated, whenLoaded } from "./components.js";
+import { badge, keyed, note, section, shortened, table, truncated, whenLoaded } from "./components.js";
 import { h } from "./dom.js";
 import { ago, count, number, percent, remaining, timestamp } from "./format.js";
 import { locationName } from "./locations.js";
+import { readable } from "./message.js";
+import { backendButtons, resetBreaker, tripBreaker } from "./overrides.js";
 
 export const title = "Backends";
 
 const maxReportLag = 5000; // ms that a gateway's report may be older than the newest one
 
 export function render(page) {
-  const listeners = readFromPeers("/v1/listeners").data?.listeners ?? [];
-  const certificates = read("/v1/certificates").data?.certificates ?? [];
+  const listeners = page.limited ? [] : readFromPeers("/v1/listeners").data?.listeners ?? [];
+  const certificates = page.limited ? [] : read("/v1/certificates").data?.certificates ?? [];
   return [
     h("div", null, whenLoaded(readFromPeers("/v1/backends"), ({ backends }) => pools(backends, page))),
     listeners.length > 0 && section("TCP and UDP listeners", listenerTable(listeners, page)),
@@ -31,7 +32,7 @@ function silentGateways(reports, nodes) {
 }
 
 function pools(backends, page) {
-  if (backends.length === 0) return h("section", null, h("p", null, "The plan has no backends."));
+  if (backends.length === 0) return h("section", null, h("p", null, page.limited ? "This token's services have no backends of their own." : "The plan has no backends."));
   const silent = silentGateways(backends.flatMap((b) => b.nodes), page.nodes);
   const byPool = new Map();
   for (const b of backends) {
@@ -61,9 +62,9 @@ function backendStatus(b, reports) {
 
 function backend(b, membership, silent, { canChange, locations }) {
   const reports = b.nodes.filter((r) => !silent.includes(r.node));
-  return h("article", { class: "backend" },
+  return h("article", { class: "backend", key: b.name },
     h("div", { class: "heading" }, h("h3", null, b.name), badge(...backendStatus(b, reports)),
-      canChange && h("span", { class: "buttons" }, toggleBackend(b), !reports.every(isClosed) && resetBreaker(b.name))),
+      canChange && h("span", { class: "buttons" }, backendButtons(b), tripBreaker(b.name), !reports.every(isClosed) && resetBreaker(b.name))),
     note(b.url, b.region && ` in ${locationName(locations, b.region)}`, membership && `, priority ${membership.priority}, weight ${membership.weight}`,
       b.rule && `. Circuit breaker: ${b.rule}`),
     h("details", { open: reports.some(isUnhealthy) }, h("summary", null, "Status at each gateway"),
@@ -77,15 +78,15 @@ const breakerStates = {
 
 function gatewayRow({ node, location, at, breaker, inFlight, addresses, lookup, probe }, silent, locations) {
   const failure = breaker.lastError;
-  return [
+  return keyed(node, [
     [node, note(locationName(locations, location)), silent && note(badge("warn", `last report ${ago(at)}`))],
-    [badge(...breakerStates[breaker.state]), breaker.until && note(`${remaining(breaker.until)} left`), breaker.cause && note(breaker.cause),
+    [badge(...breakerStates[breaker.state]), breaker.until && note(`${remaining(breaker.until)} left`), breaker.cause && note(shortened(readable(breaker.cause))),
       breaker.share < 1 && note(`allows ${percent(breaker.share)} of requests`)],
-    `${number(breaker.failures)} of ${number(breaker.attempts)}`, number(inFlight),
+    breaker.attempts > 0 ? `${number(breaker.failures)} of ${number(breaker.attempts)}` : "–", number(inFlight),
     [truncated(addresses, 4, addressLine), lookup && h("div", null, badge("warn", "DNS lookup"), " ", lookup),
       probe && probe.health !== "up" && badge(probe.health === "down" ? "bad" : "busy", `probe: ${probe.reason}`)],
     failure ? [failure.status ? `status ${failure.status}` : failure.reason, note(failure.text && `${failure.text}, `, ago(failure.at))] : "none",
-  ];
+  ]);
 }
 
 const addressLine = (a) => h("div", null, a.address, isEjected(a) && [" ", badge("warn", `ejected for ${remaining(a.ejectedUntil)}`)],

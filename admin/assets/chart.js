@@ -4,6 +4,7 @@
 import { badge, swatch } from "./components.js";
 import { h, patch, svg } from "./dom.js";
 import { count, dateAndTime, number, timeOfDay, timestamp } from "./format.js";
+import { readable } from "./message.js";
 
 const maxTicks = 4; // on the x axis
 const day = 86400; // seconds
@@ -13,8 +14,8 @@ const markHeight = 9; // px
 const maxListed = 3; // events in a tooltip
 const markSymbols = { bad: "■", good: "●", warn: "▲", plain: "•" }; // as in badges
 
-const selected = new Map(); // index of the selected point, by chart title
-const dragStarts = new Map(); // index of the point at which the mouse was pressed, by chart title
+const selected = new Map(); // index of the selected point, by chart id
+const dragStarts = new Map(); // index of the point at which the mouse was pressed, by chart id
 
 // timeAxis is an x axis of wall-clock intervals. Each point is in the middle of its interval.
 export function timeAxis(start, step, steps) {
@@ -40,17 +41,18 @@ export const legend = (series) => h("p", { class: "legend" }, series.map((s) => 
 
 // chart plots series ({name, colour, values}) that have one value for each value of the
 // axis x; null is a gap. format and unit write a value. mark is an x value to highlight.
+// id distinguishes charts that have the same title.
 //
 // A chart with a time axis has more options. gaps is the set of indexes without data. events
 // has a list of {at, kind, label, text}, and the kinds in the order of their rows of marks.
 // onZoom receives the x values between which the mouse was dragged.
 export function chart(options) {
-  const { title, x, events, onZoom } = options;
+  const { title, id = title, x, events, onZoom } = options;
   const last = x.values.length - 1;
   const marks = groupEvents(x, events?.list ?? []);
   const select = (event, index) => {
-    selected.set(title, index);
-    if (index === undefined) dragStarts.delete(title);
+    selected.set(id, index);
+    if (index === undefined) dragStarts.delete(id);
     patch(event.currentTarget, contents(options, marks));
   };
   const onpointermove = (event) => {
@@ -61,18 +63,18 @@ export function chart(options) {
   const onpointerdown = (event) => {
     onpointermove(event);
     if (!onZoom || event.pointerType !== "mouse" || event.button !== 0) return;
-    dragStarts.set(title, selected.get(title));
+    dragStarts.set(id, selected.get(id));
     event.currentTarget.setPointerCapture(event.pointerId);
   };
   const onpointerup = (event) => {
-    const range = draggedRange(title, x);
-    dragStarts.delete(title);
+    const range = draggedRange(id, x);
+    dragStarts.delete(id);
     if (!range) return;
     select(event, undefined);
     onZoom(...range);
   };
   const onkeydown = (event) => {
-    const index = Math.min(last, selected.get(title) ?? last);
+    const index = Math.min(last, selected.get(id) ?? last);
     const targets = {
       ArrowLeft: Math.max(0, index - 1), ArrowRight: Math.min(last, index + 1), Home: 0, End: last, Escape: undefined,
       ...(events && { PageUp: marks.findLast((m) => m.index < index)?.index ?? index, PageDown: marks.find((m) => m.index > index)?.index ?? index }),
@@ -81,18 +83,18 @@ export function chart(options) {
     event.preventDefault();
     select(event, targets[event.key]);
   };
-  return h("figure", { class: "chart" }, h("figcaption", null, title),
+  return h("figure", { key: id, class: "chart" }, h("figcaption", null, title),
     h("div", {
       class: events ? "plot with-events" : "plot", tabindex: "0", role: "group",
       "aria-label": `${title} chart. Use the arrow keys to read its values${events ? ", and Page Up and Page Down to move between events" : ""}.`,
       onkeydown, onpointermove, onpointerdown, onpointerup,
       onpointerleave: (event) => { if (event.pointerType !== "touch") select(event, undefined); },
-      onfocus: (event) => select(event, selected.get(title) ?? last), onblur: (event) => select(event, undefined),
+      onfocus: (event) => select(event, selected.get(id) ?? last), onblur: (event) => select(event, undefined),
     }, contents(options, marks)));
 }
 
-function draggedRange(title, x) {
-  const ends = [dragStarts.get(title), selected.get(title)].map((i) => x.values[i]);
+function draggedRange(id, x) {
+  const ends = [dragStarts.get(id), selected.get(id)].map((i) => x.values[i]);
   return Math.abs(ends[0] - ends[1]) > 0 && [Math.min(...ends) - x.step / 2, Math.max(...ends) + x.step / 2];
 }
 
@@ -115,7 +117,7 @@ const firstOfEachKind = (list, kinds) => kinds.flatMap((kind) => list.find((e) =
 function eventList(list, kinds) {
   const shown = [...new Set([...firstOfEachKind(list, kinds), ...list])].slice(0, maxListed).sort((a, b) => a.at - b.at);
   return [
-    shown.map((e) => h("div", { class: "event" }, badge(e.kind, e.label), ` ${timestamp(1000 * e.at)} ${e.text}`)),
+    shown.map((e) => h("div", { class: "event" }, badge(e.kind, e.label), ` ${timestamp(1000 * e.at)} ${readable(e.text)}`)),
     list.length > shown.length && h("div", { class: "quiet" }, `and ${count(list.length - shown.length, "more event")}`),
   ];
 }
@@ -127,7 +129,7 @@ function gapRanges(x, gaps = new Set()) {
 }
 
 // contents draws in percentages of the plot area, so that text keeps its size at any width.
-function contents({ title, x, series, format, unit = "", mark, gaps, events }, marks) {
+function contents({ title, id = title, x, series, format, unit = "", mark, gaps, events }, marks) {
   const top = axisMaximum(Math.max(0, ...series.map((s) => Math.max(...s.values))));
   const { from, to } = x;
   const left = (v) => ((100 * (v - from)) / (to - from)).toFixed(2);
@@ -135,10 +137,10 @@ function contents({ title, x, series, format, unit = "", mark, gaps, events }, m
   const vertical = (kind, v) => svg("line", { class: kind, x1: `${left(v)}%`, x2: `${left(v)}%`, y1: 0, y2: "100%" });
   const band = (kind, [start, end]) => svg("rect", { class: kind, x: `${left(start)}%`, width: `${left(end) - left(start)}%`, height: "100%" });
   const interval = tickIntervals.find((i) => (to - from) / i <= maxTicks) ?? to - from;
-  const index = selected.get(title);
+  const index = selected.get(id);
   const at = x.values[index];
   const nearby = marks.find((m) => m.column === columnOf(x, index));
-  const dragged = draggedRange(title, x);
+  const dragged = draggedRange(id, x);
   const value = (v) => (v === null ? "no data" : format(v) + unit);
   return [
     svg("svg", { "aria-hidden": "true" },

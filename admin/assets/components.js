@@ -28,18 +28,25 @@ export function whenLoaded({ data, error }, render) {
 }
 
 // table renders rows of cells, with the first cell as the row header. A column whose name
-// ends in # is numeric. On narrow screens, each row becomes a card.
+// ends in # is numeric. On narrow screens, each row becomes a card. A row is identified by
+// the text of its first cell, unless keyed has given it a key.
 export function table(caption, columns, rows, emptyText = "None.") {
   if (rows.length === 0) return h("p", { class: "quiet" }, emptyText);
   const names = columns.map((c) => c.replace("#", ""));
   const align = (i) => (columns[i].endsWith("#") ? "number" : null);
-  return h("div", { class: "scroll", tabindex: "0", role: "group", "aria-label": caption },
+  const row = (cells) => {
+    const header = h("th", { scope: "row" }, cells[0]);
+    return h("tr", { key: cells.key ?? header.textContent }, header, cells.slice(1, columns.length).map((cell, i) =>
+      h("td", { class: align(i + 1), "data-label": names[i + 1] }, h("div", null, cell))));
+  };
+  return h("div", { key: caption, class: "scroll", tabindex: "0", role: "group", "aria-label": caption },
     h("table", null,
       h("thead", null, h("tr", null, names.map((name, i) => h("th", { scope: "col", class: align(i) }, name)))),
-      h("tbody", null, rows.map((cells) => h("tr", null, cells.slice(0, columns.length).map((cell, i) => i === 0
-        ? h("th", { scope: "row" }, cell)
-        : h("td", { class: align(i), "data-label": names[i] }, h("div", null, cell))))))));
+      h("tbody", null, rows.map(row))));
 }
+
+// keyed gives a row of a table its identity.
+export const keyed = (key, cells) => Object.assign(cells, { key });
 
 // collapsed hides content until the user expands it.
 export const collapsed = (summary, ...content) => h("details", null, h("summary", null, summary), content);
@@ -61,7 +68,22 @@ export const notes = (texts = []) => truncated(texts, 3, (text) => note(badge("w
 const pages = new Map(); // index of the current page, by the name of the items
 addEventListener("hashchange", () => pages.clear());
 
-export const resetPage = (name) => pages.delete(name);
+const searches = new Map(); // text in the search field, by the name of an item
+
+// searchFor returns the items whose text matches what the user has typed, and the search field.
+export function searchFor(name, items, textOf) {
+  const value = searches.get(name) ?? "";
+  const oninput = (event) => {
+    searches.set(name, event.target.value);
+    pages.delete(`${name}s`);
+    redraw();
+  };
+  const label = `Find a ${name}`;
+  return [
+    items.filter((item) => textOf(item).toLowerCase().includes(value.trim().toLowerCase())),
+    (items.length > 1 || value) && h("input", { id: `find-${name}`, type: "search", placeholder: label, "aria-label": label, autocomplete: "off", value, oninput }),
+  ];
+}
 
 // paged renders one page of a long list, with buttons for the others.
 export function paged(name, items, size, render) {
@@ -71,22 +93,33 @@ export function paged(name, items, size, render) {
   const turn = (label, to) => button(label, () => {
     pages.set(name, to);
     redraw();
-  }, { class: "small", "aria-label": `${label} ${name}`, disabled: to < 0 || to > last });
+  }, { key: `${label} ${name}`, class: "small", "aria-label": `${label} ${name}`, disabled: to < 0 || to > last });
   return [render(shown), last > 0 && h("p", { class: "row" }, turn("Previous", page - 1), turn("Next", page + 1),
     h("span", { class: "quiet small" }, `${number(page * size + 1)}–${number(page * size + shown.length)} of ${number(items.length)} ${name}`))];
 }
 
-// reportLinks links to a report in each format.
-export const reportLinks = (urlOf) => [["html", "HTML"], ["markdown", "Markdown"], ["json", "JSON"]].map(([format, label], i) => [
-  i > 0 && ", ", reportLink(urlOf(format), format, label),
-]);
+// reportLinks opens a report, or downloads it in one of its formats. name is that of the file.
+// After single sign-on it can only be downloaded, because a link cannot send the session.
+export const reportLinks = (urlOf, name = "report") => [
+  signIn.token ? "Download " : [h("a", { href: urlOf("html"), target: "_blank", rel: "noopener" }, "View"), ", or download "],
+  [["html", "HTML", "html"], ["markdown", "Markdown", "md"], ["json", "JSON", "json"]].map(([format, label, extension], i) => [
+    i > 0 && ", ", downloadLink(urlOf(format), `meridian-${name}.${extension}`, label),
+  ]),
+];
 
-// After single sign-on, a report is downloaded, because a link cannot send the session.
-function reportLink(href, format, label) {
-  if (!signIn.token) return h("a", { href, target: "_blank", rel: "noopener" }, label);
-  const onclick = () => download(href, `meridian-report.${format === "markdown" ? "md" : format}`)
-    .catch((err) => alert(`The report could not be downloaded: ${err.message}`));
-  return h("button", { type: "button", class: "small", "aria-label": `Download the report as ${label}`, onclick }, label);
+function downloadLink(href, file, label) {
+  const properties = { "aria-label": `Download the report as ${label}` };
+  if (!signIn.token) return h("a", { href, download: file, ...properties }, label);
+  const onclick = () => download(href, file).catch((err) => alert(`The report could not be downloaded: ${err.message}`));
+  return button(label, onclick, { class: "small", ...properties });
+}
+
+// shortened shows the beginning of a long text, such as a reason, and the rest when the user expands it.
+export function shortened(text) {
+  const [limit, characters] = [100, [...text]];
+  if (characters.length <= 1.2 * limit) return text;
+  return [characters.slice(0, limit).join(""),
+    h("details", { class: "shortened" }, h("summary", { "aria-label": "Full text" }), characters.slice(limit).join(""))];
 }
 
 // definition is one entry of a dl element.

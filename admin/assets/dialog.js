@@ -1,154 +1,207 @@
-// The confirmation dialog. It previews a change, asks for a reason, submits the change,
-// and shows which nodes have applied it.
+// The confirmation dialog. It shows the dry run of a request, and then sends that request
+// with the state of the dry run, so that the node refuses it if anything has changed.
 
-import { APIError, get, optional, post, send } from "./api.js";
+import { APIError, send } from "./api.js";
 import { invalidate } from "./cache.js";
-import { badge, button, collapsed, loading, note, table, withCommands } from "./components.js";
-import { h, patch } from "./dom.js";
-import { capitalize, count, ms, percent } from "./format.js";
+import { button, loading } from "./components.js";
+import { focusKeeper, h, patch } from "./dom.js";
+import { withFields } from "./fields.js";
+import { sentence } from "./message.js";
+import { dryRunResult, hasRemarks, isRisk, pollProgress, refusalsOf } from "./preview.js";
+import { encode } from "./query.js";
 
 const dialog = document.getElementById("confirm");
-const maxProgressTime = 30000; // ms for which the progress of a change is polled
-const expiries = [["", "Until re-enabled"], ["30m", "30 minutes"], ["2h", "2 hours"], ["24h", "24 hours"]];
+const typingPause = 250; // ms after the last key, until the preview is updated
 
-const sleep = (time) => new Promise((resolve) => setTimeout(resolve, time));
-
-// confirmChange opens the dialog for the request given by method, path and body. The
-// reason and the values of fields are added to the body. If a dry run of the request has
-// no forecast, scenario converts the body to a request for POST /v1/simulate. canExpire
-// lets the user choose a duration.
-export function confirmChange({ title, text, submitLabel, danger, method, path, body, scenario, canExpire, fields = [] }) {
-  const preview = h("div", { class: "preview" }, loading("Previewing the change…"));
-  const outcome = h("div", { role: "status", "aria-live": "polite" });
-  const reason = h("input", { id: "reason", name: "reason", required: true, maxlength: "1024", autocomplete: "off" });
-  const expiry = canExpire && h("select", { id: "expiry", name: "for" }, expiries.map(([value, name]) => h("option", { value }, name)));
-  const requestBody = () => withFields(body, fields);
-  const lastRegion = h("div");
-  let previewed;
-  const updatePreview = () => {
-    previewed = showPreview(preview, { method, path, body: requestBody(), scenario })
-      .then((change) => change && patch(lastRegion, lastRegionConfirmation(change)));
+// actionButton opens the dialog for the request given by method, path and body. The reason and
+// the values of fields() are added to the body. noFindings is shown if the dry run has no findings,
+// and canForce says that the body takes the key force. The title is the accessible name of the
+// button. Buttons with the same key replace each other without losing the focus.
+export function actionButton(label, change, properties = { class: "small" }) {
+  const open = () => {
+    dialog.onclose = focusKeeper();
+    new Confirmation(change).show();
   };
-  const submit = h("button", { class: danger ? "danger" : "primary" }, submitLabel);
-  const form = h("form", {
-    onsubmit: async (event) => {
-      event.preventDefault();
-      submit.disabled = true;
-      await previewed; // it may add a confirmation
-      if (!dialog.open || !form.isConnected || !form.reportValidity()) {
-        submit.disabled = false;
-        return;
-      }
-      try {
-        const response = await send(method, path, { ...requestBody(), reason: reason.value.trim(), ...(expiry?.value && { for: expiry.value }) });
-        form.hidden = preview.hidden = true;
-        await pollProgress(outcome, response.body.change ?? response.body, response.location);
-      } catch (err) {
-        if (!(err instanceof APIError)) throw err;
-        patch(outcome, h("p", { class: "bad" }, err.status ? withCommands(err.message) : `${capitalize(err.message)}. The outcome is unknown, so check it before you retry.`));
-        submit.disabled = false;
-      }
+  const name = change.title.includes(label) ? change.title : `${label}: ${change.title}`; // voice control needs the label
+  return button(label, open, { key: change.key || change.title, "aria-label": name, ...properties });
+}
+
+class Confirmation {
+  preview = h("div", { class: "preview", "aria-live": "polite" });
+  outcome = h("div", { role: "status", "aria-live": "polite" });
+  reason = h("input", { id: "reason", required: true, pattern: ".*\\S.*", maxlength: "1024", autocomplete: "off" });
+  skipBoxes = h("div", { class: "confirmations" }); // for the safety checks that have refused the request
+  riskBox = h("div", { class: "confirmations" });
+  cancel = button("Cancel", () => dialog.close());
+  shown = null; // the body and the result of the last dry run that succeeded
+  pending = null; // resolves when the preview matches the form
+  round = 0;
+
+  constructor(change) {
+    this.change = change;
+    this.fields = (change.fields?.() ?? []).filter(Boolean);
+    this.submit = h("button", { class: change.danger ? "danger" : "primary" }, change.submitLabel);
+    const edited = () => this.followForm();
+    this.form = h("form", { onsubmit: (event) => this.onSubmit(event), oninput: edited, onchange: edited },
+      this.fields.length > 0 && h("div", { class: "fields" }, this.fields),
+      this.preview, this.skipBoxes, this.riskBox,
+      h("p", null, h("label", { for: "reason" }, "Reason"), this.reason),
+      h("p", { class: "buttons" }, this.submit, this.cancel));
+  }
+
+  show() {
+    const { title, text } = this.change;
+    this.content = [h("h2", { id: "confirm-title" }, title), h("p", null, text), this.form, this.outcome];
+    dialog.replaceChildren(...this.content);
+    dialog.showModal();
+    this.form.querySelector("input, select").focus({ preventScroll: true });
+    this.refresh(0);
+  }
+
+  body() {
+    const skipped = [...this.skipBoxes.querySelectorAll(":checked")].map((box) => box.value);
+    const bypass = skipped.filter((name) => name !== "force");
+    return {
+      ...withFields(this.change.body, this.form.querySelectorAll(".fields [name]")),
+      ...(bypass.length > 0 && { bypass }), ...(skipped.includes("force") && { force: true }),
+    };
+  }
+
+  // request sends the change. A DELETE request has its reason in the query.
+  request(body, query) {
+    const { method, path } = this.change;
+    if (method === "DELETE") return send(method, `${path}?${encode({ ...body, ...query })}`);
+    return send(method, `${path}?${encode(query)}`, body);
+  }
+
+  dryRun = async (body, ifState) => (await this.request({ ...body, reason: "preview" }, { dryRun: true, ifState })).body;
+
+  followForm() {
+    if (JSON.stringify(this.body()) !== this.requested) this.refresh(typingPause);
+  }
+
+  refresh(delay) {
+    this.requested = JSON.stringify(this.body());
+    this.submit.disabled = false;
+    patch(this.outcome);
+    patch(this.preview, loading("Previewing the change…"));
+    this.pending = this.loadPreview(++this.round, delay);
+  }
+
+  async loadPreview(round, delay) {
+    await new Promise((resolve) => setTimeout(resolve, delay));
+    if (round !== this.round) return;
+    const body = JSON.parse(this.requested);
+    try {
+      const result = await this.dryRun(body);
+      // Editing a field must not accept what someone else has changed meanwhile.
+      if (this.shown?.result.state) await this.dryRun(this.shown.body, this.shown.result.state);
+      if (round === this.round) this.showResult(body, result);
+    } catch (err) {
+      if (!(err instanceof APIError)) throw err;
+      if (round === this.round) this.showRefusal(err);
+    }
+    if (round === this.round) this.pending = null;
+  }
+
+  showResult(body, result) {
+    this.shown = { body, result };
+    const refusals = refusalsOf(result);
+    this.submit.disabled = refusals.length > 0;
+    patch(this.preview, dryRunResult(result, this.change.noFindings));
+    for (const { rule, text } of refusals) this.offerSkip(this.change.canForce && rule !== "minEnabledLocations" ? "force" : rule, text);
+    const risks = result.findings?.filter(isRisk) ?? [];
+    patch(this.riskBox, risks.length > 0 && h("label", { key: risks.map((f) => f.text).join() },
+      h("input", { type: "checkbox", id: "accept-risk", required: true }), " Continue despite this warning"));
+  }
+
+  // showRefusal replaces the preview by an error. Only a new preview enables the request again.
+  showRefusal(err) {
+    const again = () => {
+      this.shown = null;
+      this.refresh(0);
+      this.reason.focus({ preventScroll: true });
+    };
+    const hadFocus = !this.form.contains(document.activeElement) || document.activeElement === this.submit;
+    const retry = button("Preview again", again);
+    this.submit.disabled = true;
+    patch(this.riskBox);
+    this.preview.replaceChildren(h("p", { class: "bad", role: "alert" }, sentence(err.message)), h("p", null, retry));
+    this.preview.scrollIntoView({ block: "nearest" });
+    const check = err.status === 409 && /--bypass (\w+)/.exec(err.message)?.[1];
+    if (check) this.offerSkip(check, err.message);
+    if (hadFocus) retry.focus();
+  }
+
+  // offerSkip adds the equivalent of the command line's --bypass or --force. While it is
+  // checked, the preview lacks the refusal, so the box repeats that.
+  offerSkip(name, refusal) {
+    const id = `skip-${name}`;
+    const label = name === "force" ? "Skip the failed checks (--force)" : `Skip the safety check ${name} (--bypass ${name})`;
+    if (!this.skipBoxes.querySelector(`#${id}`)) {
+      this.skipBoxes.append(h("div", null, h("label", null, h("input", { type: "checkbox", id, value: name }), " ", label)));
+    }
+    const group = this.skipBoxes.querySelector(`#${id}`).closest("div");
+    if (!group.textContent.includes(refusal)) group.append(h("p", { class: "skipped bad" }, "Skipped: ", refusal));
+  }
+
+  async onSubmit(event) {
+    event.preventDefault();
+    if (this.sending) return;
+    this.sending = true;
+    try {
+      if (await this.isReviewed()) await this.send();
+    } finally {
+      this.sending = false;
+    }
+  }
+
+  // isReviewed waits for a preview that is still loading. If that has anything to warn of, the
+  // user has to read it and submit again.
+  async isReviewed() {
+    this.followForm();
+    if (!this.pending) return true;
+    while (this.pending) await this.pending;
+    const isPlain = !this.submit.disabled && !hasRemarks(this.shown.result);
+    if (!isPlain && !this.submit.disabled) patch(this.outcome, h("p", { class: "warn" }, "Nothing has been sent. Read the preview, and submit again."));
+    return isPlain && dialog.open && this.form.isConnected;
+  }
+
+  async send() {
+    this.lock(true);
+    patch(this.outcome, loading("The request has been sent. Closing this dialog does not cancel it."));
+    try {
+      const response = await this.request({ ...this.shown.body, reason: this.reason.value.trim() }, { ifState: this.shown.result.state });
+      this.lock(false);
+      this.form.hidden = true;
       invalidate();
-    },
-  },
-  fields.length > 0 && h("div", { class: "fields", onchange: updatePreview }, fields.map((f) => h("p", null, h("label", { for: f.id }, f.dataset.label), f))),
-  expiry && h("p", null, h("label", { for: "expiry" }, "Duration"), expiry),
-  h("p", null, h("label", { for: "reason" }, "Reason"), reason),
-  lastRegion,
-  h("p", { class: "buttons" }, submit, button("Cancel", () => dialog.close())));
-  dialog.replaceChildren(h("h2", { id: "confirm-title" }, title), text ? h("p", null, text) : "", preview, form, outcome);
-  dialog.showModal();
-  (fields[0] ?? reason).focus();
-  updatePreview();
-}
-
-// withFields adds the fields that have a value to a body. data-in names the object that holds a field.
-function withFields(body, fields) {
-  const result = { ...body };
-  for (const { name, type, value, dataset } of fields.filter((f) => f.value)) {
-    const entry = { [name]: type === "number" ? Number(value) : value };
-    Object.assign(result, dataset.in ? { [dataset.in]: { ...result[dataset.in], ...entry } } : entry);
+      await pollProgress(this.outcome, response.body, response.location, () => dialog.close());
+    } catch (err) {
+      if (!(err instanceof APIError)) throw err;
+      this.showFailure(err);
+    }
+    invalidate();
   }
-  return result;
-}
 
-// lastRegionConfirmation returns a required checkbox if a dry run would leave a service
-// without a working endpoint.
-function lastRegionConfirmation(change) {
-  const warnings = (change.findings ?? []).filter((f) => f.rule === "lastWorkingRegion");
-  return warnings.length > 0 && h("div", { role: "alert" },
-    warnings.map((f) => h("p", { class: "bad" }, `${capitalize(f.text)}.`)),
-    h("p", null, h("label", null, h("input", { type: "checkbox", id: "last-region", required: true }), " Disable it anyway")));
-}
-
-let latestPreview = 0;
-
-// showPreview shows and returns the result of a dry run. It adds a forecast if one is available.
-async function showPreview(container, { method, path, body, scenario }) {
-  const id = ++latestPreview;
-  const [simulated, dryRun] = await Promise.all([
-    scenario && optional(post("/v1/simulate", scenario(body))).catch(() => null),
-    send(method, path + "?dryRun=true", { ...body, reason: "preview" }).catch((error) => ({ error })),
-  ]);
-  if (id !== latestPreview) return; // the user has edited the form in the meantime
-  const forecast = simulated ?? dryRun.body?.forecast;
-  const checks = dryRun.error ? h("p", { class: "bad" }, withCommands(dryRun.error.message)) : dryRunResult(dryRun.body);
-  patch(container, forecast && forecastDetails(forecast), forecast && !dryRun.error ? collapsed("Checks and DNS changes", checks) : checks);
-  return dryRun.body;
-}
-
-function forecastDetails(forecast) {
-  const affected = forecast.locations.filter((l) => l.before || l.after);
-  return h("div", null,
-    h("p", null, forecast.text),
-    forecast.warnings.map((w) => h("p", null, badge("warn", "warning"), " ", w)),
-    table("Forecast", ["Location", "Clients before#", "Clients after#", "Round trip after#", "Load after#"], affected.map((l) => [
-      l.name, percent(l.before), percent(l.after), ms(l.latencyMs?.after),
-      l.load?.after === undefined ? "–" : [`${Math.round(l.load.after)}% `, l.load.over && h("div", null, badge("bad", "overloaded"))],
-    ])),
-    affected.some((l) => l.load?.basis === "resources") &&
-      note("For locations without a unitCapacity, load is based on CPU or connection usage, including the usage of an idle node."));
-}
-
-function dryRunResult(change) {
-  const { answers } = change;
-  const changed = answers?.profiles ?? [];
-  return h("div", null,
-    change.noop && h("p", null, "No change is needed."),
-    change.held && h("p", null, badge("warn", "on hold"), " ", change.held),
-    findings(change.findings ?? []),
-    (change.notes ?? []).map((n) => h("p", null, withCommands(n))),
-    answers && h("p", null, changed.length ? `DNS answers will change in ${count(changed.length, "profile")}:` : "No DNS answers will change."),
-    changed.length > 0 && h("ul", { class: "plain" }, changed.slice(0, 5).map((p) =>
-      h("li", null, `${p.name}: ${percent(p.groups / answers.groups)} of client groups`))),
-    changed.length > 5 && note(`and ${changed.length - 5} more`));
-}
-
-// findings lists the results of the checks that run before a change.
-export const findings = (list) => list.length > 0 && h("ul", { class: "plain" }, list.map((f) =>
-  h("li", null, badge({ refusal: "bad", warning: "warn" }[f.severity] ?? "plain", f.severity), " ", withCommands(f.text))));
-
-// pollProgress shows a change until every reachable node has applied it.
-async function pollProgress(container, change, url) {
-  const deadline = Date.now() + maxProgressTime;
-  showProgress(container, change);
-  while (change.id && !change.reached && Date.now() < deadline) {
-    await sleep(200);
-    change = await get(url ?? `/v1/changes/${encodeURIComponent(change.id)}?wait=reachable`);
-    showProgress(container, change);
+  lock(sent) {
+    this.cancel.textContent = sent ? "Close" : "Cancel";
+    if (sent) this.cancel.focus();
+    for (const control of this.form.elements) control.disabled = sent && control !== this.cancel;
   }
-}
 
-function showProgress(container, change) {
-  const total = change.applied.length + change.missing.length;
-  patch(container,
-    h("p", null, change.reached || change.noop ? badge("good", "done") : badge("busy", "in progress"),
-      change.noop ? " No change was needed." : ` Applied on ${change.applied.length} of ${count(total, "node")}.`),
-    change.held && h("p", null, badge("warn", "on hold"), " ", change.held),
-    total > 0 && h("progress", { max: total, value: change.applied.length, "aria-label": "Nodes that have applied the change" }),
-    h("ul", { class: "plain" },
-      change.missing.map((m) => h("li", null, badge("busy", "pending"), ` ${m.name}: ${m.reason}`)),
-      change.applied.map((a) => h("li", null, badge("good", "applied"), ` ${a.name} after ${ms(a.ms)}`))),
-    (change.notes ?? []).map((n) => h("p", null, withCommands(n))),
-    h("p", { class: "buttons" }, button("Close", () => dialog.close(), { class: "primary" })));
+  // showFailure opens the dialog again if the user has closed it, and may think that the change was made.
+  showFailure(err) {
+    const isUnknown = this.form.hidden || [0, 500, 504].includes(err.status);
+    if (isUnknown) err.message += ". The outcome is unknown, so check it before you retry.";
+    if (!dialog.open) {
+      dialog.replaceChildren(...this.content);
+      dialog.showModal();
+    }
+    if (!this.form.isConnected) alert(`${this.change.title}: ${err.message}`);
+    this.form.hidden = false;
+    this.lock(false);
+    this.submit.focus();
+    patch(this.outcome);
+    this.showRefusal(err);
+  }
 }

@@ -5,7 +5,8 @@ const svgNamespace = "http://www.w3.org/2000/svg";
 const handlers = ["onclick", "onsubmit", "onchange", "oninput", "onpointerdown", "onpointermove", "onpointerup", "onpointerleave", "onkeydown", "onfocus", "onblur"];
 
 // h creates an HTML element. Properties become attributes or event handlers, and are
-// skipped if they are null or false. Children are nodes, strings or arrays of them.
+// skipped if they are null or false. Children are nodes, strings or arrays of them. The
+// property key identifies an element among its siblings, as an id does.
 export function h(tag, properties, ...children) {
   return fill(document.createElement(tag), properties, children);
 }
@@ -18,8 +19,11 @@ export function svg(tag, properties, ...children) {
 function fill(node, properties, children) {
   for (const [name, value] of Object.entries(properties ?? {})) {
     if (handlers.includes(name)) node[name] = value;
-    else if (value !== undefined && value !== null && value !== false) node.setAttribute(name, value === true ? "" : value);
+    else if (value !== undefined && value !== null && value !== false) {
+      node.setAttribute(name === "key" ? "data-key" : name, value === true ? "" : value);
+    }
   }
+  if (properties?.open) node.dataset.opened = "";
   node.append(...flatten(children));
   return node;
 }
@@ -29,28 +33,57 @@ function flatten(children) {
   return children.flat(Infinity).filter((c) => c !== undefined && c !== null && c !== false && c !== "");
 }
 
+// identity is equal for the old and the new version of a node. Siblings that share it are matched in order.
+const identity = (node) => `${node.nodeName} ${node.id || (node.dataset?.key ?? node.classList?.[0])}`;
+
 // patch updates the children of a node in place. It reuses existing elements, which
 // preserves focus, selection, scroll position, typed text and expanded details.
 export function patch(parent, ...children) {
-  const wanted = flatten(children).map((c) => (c instanceof Node ? c : document.createTextNode(c)));
-  wanted.forEach((next, i) => {
-    const old = parent.childNodes[i];
-    if (!old) parent.append(next);
-    else if (old.nodeName !== next.nodeName || old.id !== next.id) old.replaceWith(next);
-    else if (old.nodeType === Node.TEXT_NODE) { if (old.data !== next.data) old.data = next.data; }
-    else update(old, next);
+  const unused = Map.groupBy([...parent.childNodes].reverse(), identity);
+  const wanted = flatten(children).map((child) => {
+    const next = child instanceof Node ? child : document.createTextNode(child);
+    const old = unused.get(identity(next))?.pop();
+    return old ? update(old, next) : next;
   });
-  while (parent.childNodes.length > wanted.length) parent.lastChild.remove();
+  for (const node of [...unused.values()].flat()) node.remove();
+  let position = parent.firstChild;
+  for (const node of wanted) {
+    // Moving an element would take the focus from it, so the others move around it.
+    if (node === position || node.contains(document.activeElement)) position = node.nextSibling;
+    else parent.insertBefore(node, position);
+  }
 }
 
 function update(old, next) {
+  if (old === next) return old;
+  if (old.nodeType === Node.TEXT_NODE) {
+    if (old.data !== next.data) old.data = next.data;
+    return old;
+  }
+  // A details element stays as the user has left it, unless there is a new reason to open it.
+  if (!next.hasAttribute("data-opened") || old.hasAttribute("data-opened")) next.toggleAttribute("open", old.hasAttribute("open"));
   for (const name of old.getAttributeNames()) {
-    const setByUser = name === "open"; // the user has expanded a details element
-    if (!next.hasAttribute(name) && !setByUser) old.removeAttribute(name);
+    if (!next.hasAttribute(name) && name !== "tabindex") old.removeAttribute(name); // focusKeeper adds it
   }
   for (const name of next.getAttributeNames()) {
     if (old.getAttribute(name) !== next.getAttribute(name)) old.setAttribute(name, next.getAttribute(name));
   }
   for (const name of handlers) old[name] = next[name];
-  patch(old, ...next.childNodes);
+  patch(old, [...next.childNodes]);
+  return old;
+}
+
+// focusKeeper returns a function that restores the focus if its element has gone. The focus then moves
+// to the element with the same key, or else to the nearest part of the page that is still there.
+export function focusKeeper() {
+  const ancestors = [];
+  for (let node = document.activeElement; node && node !== document.body; node = node.parentElement) ancestors.push(node);
+  return () => {
+    if (ancestors.length === 0 || ancestors[0].isConnected) return;
+    const { key } = ancestors[0].dataset;
+    const twins = key ? [...document.querySelectorAll(`[data-key="${CSS.escape(key)}"]`)] : [];
+    const target = twins.find((node) => node.checkVisibility()) ?? ancestors.find((node) => node.isConnected);
+    if (target && target.tabIndex < 0) target.tabIndex = -1;
+    target?.focus({ preventScroll: true });
+  };
 }

@@ -12,7 +12,8 @@ export function timeOfDay(at) {
 export const timestamp = (at) => (new Date(at).toDateString() === new Date().toDateString() ? timeOfDay(at) : dateAndTime(at));
 
 // localTimes converts the UTC times in a message.
-export const localTimes = (text) => text.replace(/(\d{4}-\d\d-\d\d)[T ]([\d:.]+)(?:Z| UTC)/g, (_, date, time) => dateAndTime(`${date}T${time}Z`));
+export const localTimes = (text) => text.replace(/(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(:[\d.]+)?)(?:Z| UTC)/g,
+  (_, date, time, seconds) => timestamp(`${date}T${time}Z`).slice(0, seconds ? undefined : -3));
 
 export const rfc3339 = (at) => new Date(at).toISOString().replace(/\.\d+/, "");
 
@@ -52,8 +53,12 @@ export const listOf = (names) => new Intl.ListFormat("en").format(names);
 export const capitalize = (text) => text.charAt(0).toUpperCase() + text.slice(1);
 export const hostname = (fqdn) => fqdn.replace(/\.$/, "");
 
-// caller formats the author of a change. Without a token, it came from the node's machine.
-export const caller = (by) => (by.split(" ")[0] === "loopback" ? "a local user" : by);
+// caller formats the author of a change, as api.DescribeCaller does. Without a token, it came from the node's machine.
+export function caller(by) {
+  if (by === "file") return "an edit of the file";
+  if (by.split(" ")[0] === "loopback") return "a local user";
+  return by.replace(/^socket:0$/, "socket:root").replace(/^socket:/, "local user ");
+}
 
 // override describes the effect of overriding a property.
 export function override(property, value) {

@@ -42,7 +42,7 @@ export function render(page) {
 function select(name, options, current = options[0][0]) {
   const all = options.some(([value]) => value === current) ? options : [...options, [current, current]];
   return h("select", { id: name, name, onchange: (event) => event.target.form.requestSubmit() },
-    all.map(([value, label]) => h("option", { value, selected: value === current }, label)));
+    all.map(([value, label]) => h("option", { key: value, value, selected: value === current }, label)));
 }
 
 // queryEditor is a form that replaces some values of the query.

@@ -1,7 +1,7 @@
 // Latency: the measured and estimated round-trip times of each country.
 
 import { read } from "./cache.js";
-import { collapsed, note, section, table, whenLoaded, withCommands } from "./components.js";
+import { collapsed, keyed, note, section, table, whenLoaded, withCommands } from "./components.js";
 import { h } from "./dom.js";
 import { ago, capitalize, count, country, ms, number, percent } from "./format.js";
 import { hasCoordinates, locationName, locationStatus } from "./locations.js";
@@ -51,17 +51,19 @@ function countryTables(summary, locations) {
   const measuredTable = (caption, rows) => table(caption, ["Country", "Traffic#", "Round trip#", "Networks#", "Samples#", "Main location"], rows.map((c) => [
     countryName(c.code), percent(c.share), ms(c.ms), number(c.networks), number(c.samples), name(c.location),
   ]));
-  const savings = summary.countrySavings.map((s) => [
+  const savings = summary.countrySavings.map((s) => keyed(`${s.country} ${s.from} ${s.to}`, [
     countryName(s.country), percent(s.share), `${name(s.from)}, ${ms(s.fromMs)}`, `${name(s.to)}, ${ms(s.toMs)}`, ms(s.fromMs - s.toMs), s.applied ? "yes" : "no",
-  ]);
+  ]));
+  const part = (key, ...content) => h("div", { key }, collapsed(...content));
   const rest = measured.slice(maxCountries);
   return [
     h("p", null, capitalize(summary.text)),
     summary.notes.map((text) => note(withCommands(text))),
     measured.length > 0 && measuredTable("Measured countries", measured.slice(0, maxCountries)),
-    rest.length > 0 && collapsed(count(rest.length, "more measured country", "more measured countries"), measuredTable("More measured countries", rest)),
-    savings.length > 0 && collapsed("Largest savings", table("Largest savings", ["Country", "Traffic#", "From", "To", "Saving#", "Applied"], savings)),
-    estimated.length > 0 && collapsed(`Estimates for ${count(estimated.length, "country", "countries")} without measurements`,
+    rest.length > 0 && part("rest", count(rest.length, "more measured country", "more measured countries"), measuredTable("More measured countries", rest)),
+    savings.length > 0 && part("savings", "Largest savings (up to 10)",
+      table("Largest savings", ["Country", "Traffic#", "From", "To", "Saving#", "Applied"], savings)),
+    estimated.length > 0 && part("estimated", `Estimates for ${count(estimated.length, "country", "countries")} without measurements`,
       table("Estimated countries", ["Country", "Estimated round trip#", "Location"], estimated.map((c) => [c.name, ms(c.ms), name(c.location)]))),
   ];
 }

@@ -2,26 +2,19 @@
 // cache up to date while the page is visible. A view is a module with a title and a
 // synchronous render(page) function.
 
-import { connection, signIn } from "./api.js";
+import { connection, sessionHeaders, signIn } from "./api.js";
 import { invalidate, onChange, prune, read } from "./cache.js";
-import { h, patch } from "./dom.js";
+import { loading } from "./components.js";
+import { focusKeeper, h, patch } from "./dom.js";
 import { subscribe, unsubscribe } from "./events.js";
 import { ago, timestamp } from "./format.js";
 import { readLocations } from "./locations.js";
 import { summarize } from "./problems.js";
-import * as apis from "./apis.js";
-import * as audit from "./audit.js";
-import * as backends from "./backends.js";
-import * as cluster from "./cluster.js";
-import * as drills from "./drills.js";
-import * as history from "./history.js";
-import * as latency from "./latency.js";
 import * as overview from "./overview.js";
-import * as profiles from "./profiles.js";
-import * as service from "./service.js";
-import * as trace from "./trace.js";
 
-const views = { overview, service, history, profiles, apis, backends, latency, trace, drills, cluster, audit };
+// The other views are loaded after the overview, so that it appears sooner on a slow connection.
+const laterViews = ["service", "history", "profiles", "apis", "backends", "latency", "trace", "drills", "cluster", "audit"];
+const views = { overview, ...Object.fromEntries(laterViews.map((name) => [name, { title: "Loading", render: () => loading() }])) };
 const pollInterval = 3000; // ms
 const staleAfter = 5000; // ms without a new status, after which the page is marked as stale
 
@@ -54,7 +47,9 @@ function render() {
   const [name, page] = [selectedView(), readPage()];
   if (shownView !== name) main.replaceChildren();
   shownView = name;
+  const keepFocus = focusKeeper();
   patch(main, h("h1", { tabindex: "-1" }, views[name].title), views[name].render(page));
+  keepFocus();
   for (const link of document.querySelectorAll("nav a")) {
     link.ariaCurrent = link.hash === "#" + name ? "page" : null;
     link.hidden = page.dnsOnly && ["#apis", "#backends"].includes(link.hash);
@@ -73,11 +68,12 @@ function render() {
 // age of the data and suggests other nodes, as links where otherNodes can build them.
 function staleNotice({ status, stale, nodes }) {
   const notice = (...content) => h("p", { class: "bad" }, content);
-  if (connection.sessionEnded) return notice("Your session has ended. ", h("a", { href: "/login" }, "Log in again"), ".");
+  if (connection.sessionEnded) return notice("Your session has ended. ", h("a", { href: `/login${location.hash}` }, "Log in again"), ".");
   const node = status.data ? `Node ${status.data.node}` : "The node";
   if (stale) {
     const cause = connection.error ?? status.error?.message;
-    return notice(`${node} is not responding${cause ? ` (${cause})` : ""}. `,
+    const fault = connection.error === null && status.error?.status > 0 ? "did not return its status" : "is not responding";
+    return notice(`${node} ${fault}${cause ? ` (${cause})` : ""}. `,
       status.updated && `This page was last updated at ${timestamp(status.updated)}, ${ago(status.updated)}. `, otherNodes(nodes));
   }
   const isolated = status.data?.problems.find((p) => p.code === "isolated" && (p.nodes?.includes(status.data.node) ?? true));
@@ -85,16 +81,17 @@ function staleNotice({ status, stale, nodes }) {
 }
 
 const hostOf = (address) => address?.replace(/:\d+$/, "");
+const isLoopback = (host) => /^127\.[\d.]+$/.test(host);
 
-// otherNodes suggests one node in each other location. If this page was loaded from the
-// node's gossip address, the other dashboards probably are at theirs, and are linked.
+// otherNodes suggests one node in each other location. If this page was loaded from the node's gossip
+// address, or all nodes run on this machine, the other dashboards probably are at theirs, and are linked.
 function otherNodes(nodes) {
   const self = nodes.find((n) => n.here);
-  const linkable = hostOf(self?.gossip) === location.hostname;
+  const linkable = hostOf(self?.gossip) === location.hostname || [hostOf(self?.gossip), location.hostname].every(isLoopback);
   const alive = nodes.filter((n) => !n.here && n.member === "alive" && n.gossip && n.location !== self?.location);
-  const suggested = alive.filter((n, i) => alive.findIndex((o) => o.location === n.location) === i).slice(0, 5);
+  const suggested = alive.filter((n, i) => alive.findIndex((o) => o.location === n.location) === i);
   return suggested.length > 0 && ["Try another node: ", suggested.map((n, i) => [i > 0 && ", ", linkable
-    ? h("a", { href: `${location.protocol}//${hostOf(n.gossip)}:${location.port}/${location.hash}` }, n.name)
+    ? h("a", { key: n.id, href: `${location.protocol}//${hostOf(n.gossip)}:${location.port}/${location.hash}` }, n.name)
     : `${n.name} (${hostOf(n.gossip)})`]), "."];
 }
 
@@ -145,6 +142,18 @@ document.querySelector("form[action='/logout']")?.addEventListener("formdata", (
   formData.set("session", localStorage.getItem("session") ?? signIn.token ?? "");
   localStorage.removeItem("session");
 });
+// A login in another tab replaces the session of this one, which then has to load its new role and secret.
+const session = JSON.stringify(sessionHeaders());
+const tabs = new BroadcastChannel("session");
+tabs.onmessage = ({ data }) => { if (data !== session) location.reload(); };
+tabs.postMessage(session);
 setInterval(() => { if (!document.hidden && !connection.sessionEnded) invalidate(); }, pollInterval);
 onVisibilityChange();
 render();
+for (const name of laterViews) {
+  const failed = { title: "Error", render: () => h("p", { class: "bad", role: "alert" }, "This view could not be loaded. Reload the page.") };
+  import(`./${name}.js`).catch(() => failed).then((view) => {
+    views[name] = view;
+    if (name === shownView) render();
+  });
+}

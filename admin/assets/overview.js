@@ -1,14 +1,16 @@
 // Overview: problems, locations and traffic on one screen.
 
-import { toggleLocation } from "./actions.js";
+import { stopDrill } from "./actions.js";
 import { get, optional, path } from "./api.js";
 import { read } from "./cache.js";
-import { badge, collapsed, note, section, swatch, table, truncated, whenLoaded, withCommands } from "./components.js";
+import { badge, collapsed, keyed, note, section, shortened, swatch, table, truncated, whenLoaded } from "./components.js";
 import { h } from "./dom.js";
 import { caller, capitalize, count, hostname, ms, number, override, percent, remaining } from "./format.js";
 import { headroomSection } from "./headroom.js";
 import { hasCoordinates, locationStatus } from "./locations.js";
 import { map } from "./map.js";
+import { sentence } from "./message.js";
+import { locationButtons, scaleLocation, statusButton, toggleFailover } from "./overrides.js";
 import { problemSection } from "./problems.js";
 import { readProfiles } from "./profiles.js";
 import { serviceSection } from "./services.js";
@@ -26,7 +28,10 @@ export function render(page) {
   return [
     problemSection(page),
     section("Locations", whenLoaded(read("/v1/locations"), () => h("div", { class: "split" }, locationMap(page), locationTable(page, rates))),
-      traffic.data && note(`Rates are averages over the last ${Math.max(1, steps) * traffic.data.stepSeconds} s.`, steps < 1 && " Measuring the new DNS shares…")),
+      [
+        traffic.data && note(`Rates are averages over the last ${Math.max(1, steps) * traffic.data.stepSeconds} s.`, steps < 1 && " Measuring the new DNS shares…"),
+        page.canChangeAll && toggleFailover(!read("/v1/freeze").data?.frozen),
+      ]),
     serviceSection(page),
     headroomSection(page),
     !page.limited && section("Traffic", whenLoaded(traffic, (data) => trafficCharts(data, page, {})),
@@ -99,10 +104,10 @@ function locationTable(page, rates) {
       ["p95#", (l) => ms(loadOf(l)?.latency)],
     ]),
     dnsOnly ? ["Nodes", (l) => (l.nodes.length > 0 ? `${l.liveNodes} of ${l.nodes.length} reachable` : "none")]
-      : ["Gateways", (l) => (l.gateways.length > 0 ? gateways(l, status.data?.units?.find((u) => u.location === l.id)) : "none")],
-    canChangeAll && ["Action", (l) => toggleLocation(l, page)],
+      : ["Gateways", (l) => (l.gateways.length > 0 ? gateways(l, page) : "none")],
+    canChangeAll && ["Action", (l) => h("div", { class: "buttons" }, l.drill && stopDrill(l.drill, l.name), locationButtons(l, page))],
   ].filter(Boolean);
-  return table("Locations", columns.map(([name]) => name), locations.map((l) => columns.map(([, cell]) => cell(l))), "The plan has no locations.");
+  return table("Locations", columns.map(([name]) => name), locations.map((l) => keyed(l.id, columns.map(([, cell]) => cell(l)))), "The plan has no locations.");
 }
 
 // serviceCounts counts the services in each state in a location.
@@ -115,7 +120,7 @@ function serviceCounts({ id }, services = []) {
 // makes one request at a time, because each may wait for other nodes, and browsers open
 // only a few connections to a server.
 function readArrivals(locations) {
-  const ids = locations.filter((l) => l.disableGateway).slice(0, 20).map((l) => l.id);
+  const ids = locations.filter((l) => l.disableGateway).map((l) => l.id);
   return read(`arrivals of ${ids}`, {
     load: async () => {
       const arrivals = new Map();
@@ -128,7 +133,7 @@ function readArrivals(locations) {
 function overrides({ settings }) {
   return settings.filter((s) => s.intent && s.intent.layer !== "drill").map(({ property, intent }) => [
     note(`${capitalize(override(property, intent.value))} by ${caller(intent.by)}`,
-      intent.reason && `: ${intent.reason}`, intent.until && ` (${remaining(intent.until)} left)`),
+      intent.reason && [": ", shortened(intent.reason)], intent.until && ` (${remaining(intent.until)} left)`),
     intent.held && h("div", null, badge("warn", "on hold"), " ", intent.held),
     intent.conflict?.length > 0 && h("div", null, badge("warn", "conflicting overrides")),
   ]);
@@ -138,7 +143,7 @@ function lateRequests(arrivals) {
   if (!arrivals) return h("div", { class: "loading quiet small" }, "Counting late requests…");
   const { safeToStop, text, relayed, refused, t95Seconds, networksPastTTL, unknown } = arrivals;
   return h("div", { class: "small" }, collapsed(safeToStop ? "Safe to stop" : "Not safe to stop yet",
-    note(withCommands(capitalize(text))),
+    note(sentence(text)),
     note(`Late requests: ${number(relayed)} relayed, ${number(refused)} refused.`),
     t95Seconds !== undefined && note(`95% of them arrived within ${number(t95Seconds)} s.`),
     networksPastTTL > 0 && note(`${count(networksPastTTL, "network")} cached the DNS answer for longer than its TTL.`),
@@ -147,17 +152,21 @@ function lateRequests(arrivals) {
 
 const gatewayKinds = { up: "good", down: "bad", unchecked: "busy" };
 
-function gateways({ gateways: list, capacity, why }, scaling) {
+function gateways(l, page) {
+  const { gateways: list, capacity, why } = l;
+  const scaling = page.status.data?.units?.find((u) => u.location === l.id);
   const up = list.filter((g) => g.verdict === "up").length;
   const desired = scaling?.wanted ?? capacity;
   return [
     collapsed(`${up} of ${list.length} up`, note(why),
-      truncated(list, 8, (g) => h("div", { class: "small" }, badge(gatewayKinds[g.verdict], g.verdict), ` ${g.node} `,
+      truncated(list, 8, (g) => h("div", { class: "small", key: g.node + g.address }, badge(gatewayKinds[g.verdict], g.verdict), ` ${g.node} `,
         h("span", { class: "quiet" }, g.address), g.state && g.state !== "active" && ` (${g.state})`,
-        g.nodes && note(`Load balancer for ${count(g.nodes.length, "gateway")}`))),
+        g.nodes && note(`Load balancer for ${count(g.nodes.length, "gateway")}`),
+        page.canChangeAll && g.healthTarget && h("div", null, statusButton(g.healthTarget, page)))),
       desired > 0 && note(`Desired: ${count(desired, "gateway")}`), scaling && note(scaling.why),
       scaling?.node && note(`Scaled by ${scaling.node}`, scaling.driver && ` (${scaling.driver})`),
-      scaling?.setting && note(`Autoscale setting: ${scaling.setting}`)),
+      scaling?.setting && note(`Autoscale setting: ${scaling.setting}`),
+      page.canChangeAll && scaling?.driver && scaleLocation(l, scaling.wanted)),
     scaling && scaling.units !== scaling.wanted && note(`Scaling from ${scaling.units} to ${scaling.wanted}`),
     scaling?.error && h("div", null, badge("bad", "scaling failed"), " ", scaling.error),
   ];

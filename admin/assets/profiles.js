@@ -1,35 +1,38 @@
 // Profiles: DNS profiles with their endpoints, and the health checks behind them.
 
-import { toggleEndpoint, toggleProfile } from "./actions.js";
 import { read } from "./cache.js";
-import { badge, collapsed, note, section, table, whenLoaded } from "./components.js";
+import { badge, collapsed, note, paged, searchFor, section, table, whenLoaded } from "./components.js";
 import { h } from "./dom.js";
 import { ago, count, hostname, timestamp } from "./format.js";
+import { message } from "./message.js";
+import { endpointButtons, profileButtons, statusButton } from "./overrides.js";
 import { link } from "./query.js";
 
 export const title = "Profiles";
 
-const maxProfiles = 20; // rows that are shown without a click
-const maxTargets = 50;
+const pageSize = 20;
 
-export const readProfiles = () => read("/v1/profiles?limit=1000");
+export const readProfiles = () => read("/v1/profiles");
 
 export const tierKinds = { available: "good", drill: "warn", degraded: "bad", off: "off" };
 
 export function render(page) {
   return [
-    section("Health checks", whenLoaded(read("/v1/health?limit=1000"), healthChecks)),
+    section("Health checks", whenLoaded(read("/v1/health"), (health) => healthChecks(health, page))),
     section("DNS profiles", whenLoaded(readProfiles(), ({ profiles }) => profileTables(profiles, page))),
   ];
 }
 
-function healthChecks({ targets, total }) {
+function healthChecks({ targets, total }, page) {
   const unhealthy = targets.filter((t) => t.verdict !== "up");
+  const columns = ["Target", "Status", "Last change", "Reason", ...(page.canChange ? ["Action"] : [])];
   return [
     h("p", null, `${count(total, "target")} monitored, ${unhealthy.filter((t) => t.verdict === "down").length || "none"} down.`),
-    unhealthy.length > 0 && table("Targets that are not up", ["Target", "Status", "Last change", "Reason"], unhealthy.slice(0, maxTargets).map((t) => [
-      t.id, badge(t.verdict === "down" ? "bad" : "busy", t.verdict), ago(t.since), [t.reason, t.detail && note(t.detail), t.heldUntil && note(`Responding again, but held down until ${timestamp(t.heldUntil)}`)],
-    ])),
+    unhealthy.length > 0 && paged("targets", unhealthy, pageSize, (rows) => table("Targets that are not up", columns, rows.map((t) => [
+      t.id, badge(t.verdict === "down" ? "bad" : "busy", t.verdict), ago(t.since),
+      [t.reason, t.detail && note(t.detail), t.heldUntil && note(`Responding again, but held down until ${timestamp(t.heldUntil)}`)],
+      statusButton(t.id, page),
+    ]))),
   ];
 }
 
@@ -39,6 +42,7 @@ const servingStatuses = {
 
 export function profileStatus(p) {
   if (p.active?.noMajority) return ["bad", "no active location, so this node answers SERVFAIL"];
+  if (p.profileStatus === "Disabled") return ["off", "disabled"];
   if (p.failing) return ["bad", "failing"];
   const degraded = p.failingIn || p.profileMonitorStatus === "Degraded";
   return servingStatuses[p.serving] ?? (degraded ? ["warn", "degraded"] : ["good", "healthy"]);
@@ -52,13 +56,12 @@ export function endpointBadge(p, e) {
 // profileTables lists unhealthy profiles first, and collapses the generated ones.
 function profileTables(profiles, page) {
   const isHealthy = (p) => profileStatus(p)[0] === "good";
-  const sorted = profiles.toSorted((a, b) => isHealthy(a) - isHealthy(b));
-  const [configured, generated] = [sorted.filter((p) => !p.generated), sorted.filter((p) => p.generated)];
-  const list = (caption, rows) => table(caption, ["Name", "Routing method", "TTL#", "Status", "Endpoints"], rows.map((p) => profileRow(p, page)));
-  const rest = configured.slice(maxProfiles);
+  const [found, searchField] = searchFor("profile", profiles.toSorted((a, b) => isHealthy(a) - isHealthy(b)), (p) => p.fqdn);
+  const [configured, generated] = [found.filter((p) => !p.generated), found.filter((p) => p.generated)];
+  const list = (name, all) => paged(name.toLowerCase(), all, pageSize, (rows) =>
+    table(name, ["Name", "Routing method", "TTL#", "Status", "Endpoints"], rows.map((p) => profileRow(p, page))));
   return [
-    list("Profiles", configured.slice(0, maxProfiles)),
-    rest.length > 0 && collapsed(count(rest.length, "more profile"), list("More profiles", rest)),
+    searchField, list("Profiles", configured),
     generated.length > 0 && collapsed(`${count(generated.length, "generated profile")} for individual locations and gateways`, list("Generated profiles", generated)),
   ];
 }
@@ -67,10 +70,10 @@ function profileRow(p, { canChange }) {
   const available = p.endpoints.filter((e) => e.tier === "available").length;
   return [
     h("a", { href: link("service", { name: p.name }) }, hostname(p.fqdn)), p.trafficRoutingMethod, `${p.ttl} s`,
-    [badge(...profileStatus(p)), p.active?.location && note(p.active.text)],
+    [badge(...profileStatus(p)), p.active?.location && note(message(p.active.text))],
     collapsed(`${available} of ${p.endpoints.length} available`,
-      p.endpoints.map((e) => h("div", { class: "row" },
-        endpointBadge(p, e), ` ${e.name} `, note(e.why), canChange && toggleEndpoint(p, e))),
-      canChange && toggleProfile(p)),
+      p.endpoints.map((e) => h("div", { class: "row", key: e.name },
+        endpointBadge(p, e), ` ${e.name} `, note(message(e.why)), canChange && endpointButtons(p, e))),
+      canChange && profileButtons(p)),
   ];
 }

@@ -18,7 +18,7 @@ const disagree = (groups) => new Set(groups.map((g) => g.possible.map((p) => ans
 export function replaySummary({ groups, notes: general = [] }) {
   const answering = groups.filter((g) => g.status === "answering");
   const certain = disagree(answering.filter((g) => !isUncertain(g)));
-  const warning = (label, text) => h("p", null, badge("warn", label), " ", text);
+  const warning = (label, text) => h("p", { key: label }, badge("warn", label), " ", text);
   return [
     disagree(answering) && warning(certain ? "disagreement" : "possible disagreement",
       `The name servers ${certain ? "gave" : "may have given"} different answers. This is the answer of the first group below.`),
@@ -33,9 +33,9 @@ export function nameServerTable({ groups, notes: general }) {
       g.nodes.join(", "),
       [isUncertain(g) ? badge("warn", "uncertain") : badge(...states[g.status] ?? ["plain", g.status]), g.isolated && note("Cut off from most locations")],
       g.plan?.text,
-      [g.possible.map((p) => h("div", null, h("b", null, precisePercent(p.probability)), " ", answerText(p), " ",
+      [g.possible.map((p) => h("div", { key: answerText(p) }, h("b", null, precisePercent(p.probability)), " ", answerText(p), " ",
         h("span", { class: "quiet" }, p.endpoints.join(", "), p.explored && " (to measure latency)"))), notes(g.notes)],
-      g.causes?.map((e) => h("div", { class: "prose" }, h("time", { class: "quiet", datetime: e.at }, timestamp(e.at)), " ", eventText(e))),
+      g.causes?.map((e) => h("div", { key: `${e.at} ${e.subject}`, class: "prose" }, h("time", { class: "quiet", datetime: e.at }, timestamp(e.at)), " ", eventText(e))),
     ])),
     notes(general),
   ];

@@ -1,9 +1,8 @@
 // The grid of services by location.
 
-import { toggleSteering } from "./actions.js";
-import { redraw } from "./cache.js";
-import { badge, paged, resetPage, section, table } from "./components.js";
+import { badge, paged, searchFor, section, table } from "./components.js";
 import { h } from "./dom.js";
+import { toggleSteering } from "./overrides.js";
 import { link } from "./query.js";
 
 const pageSize = 12;
@@ -12,8 +11,6 @@ const kinds = {
   up: "good", unchecked: "plain", checking: "busy", draining: "warn", drill: "warn", degraded: "warn", down: "bad", disabled: "off",
   maintenance: "off",
 };
-
-let search = "";
 
 // role labels the locations of a service with singleActive.
 function role({ active, locations }, id) {
@@ -32,29 +29,21 @@ export function stateCell(service, id) {
     role(service, id), finding && h("span", null, " ", badge("warn", finding)));
 }
 
-const searchField = () => h("input", {
-  id: "find-service", type: "search", placeholder: "Find a service", "aria-label": "Find a service", autocomplete: "off", value: search,
-  oninput: (event) => {
-    search = event.target.value;
-    resetPage("services");
-    redraw();
-  },
-});
-
 export function serviceSection({ status, locations, canChange, canChangeAll }) {
   const services = status.data?.services ?? [];
   if (services.length === 0) return null;
   const steered = services.some((s) => s.steeringState);
   const hasStop = (subject) => status.data.problems.some((p) => p.code === "steering_stopped" && p.subject === subject);
-  const steering = ({ profile, steeringState }) => steeringState && [
-    badge(steeringState === "stopped" ? "off" : "good", steeringState), " ",
-    canChange && toggleSteering(profile, !hasStop(`profileSteering/${profile}`), ""),
-  ];
+  const steering = ({ profile, steeringState }) => {
+    const [stopped, own] = [steeringState === "stopped", hasStop(`profileSteering/${profile}`)];
+    const label = own ? "Resume" : stopped ? "Keep stopped" : "Stop";
+    return steeringState && [badge(stopped ? "off" : "good", steeringState), " ", canChange && toggleSteering(profile, !own, label)];
+  };
   const used = locations.filter((l) => services.some((s) => s.locations[l.id]));
   const columns = ["Service", ...used.map((l) => l.name), ...(steered ? ["Steering"] : [])];
-  const found = services.filter((s) => s.host.includes(search.trim().toLowerCase()));
+  const [found, searchField] = searchFor("service", services, (s) => s.host);
   return section("Services", paged("services", found, pageSize, (rows) => table("Services by location", columns, rows.map((s) => [
     h("a", { href: link("service", { name: s.profile }) }, s.host), ...used.map((l) => stateCell(s, l.id)), steering(s) ?? "–",
   ]), "No service matches.")),
-  [(services.length > 1 || search) && searchField(), steered && canChangeAll && toggleSteering(null, !hasStop("service"))]);
+  [searchField, steered && canChangeAll && toggleSteering(null, !hasStop("service"))]);
 }

@@ -1,8 +1,9 @@
 // The cluster's timeline, as a table and as marks for charts.
 
-import { badge, note, notes, paged, table, withCommands } from "./components.js";
+import { badge, keyed, note, notes, paged, shortened, table } from "./components.js";
 import { h } from "./dom.js";
 import { caller, count, listOf, number, timestamp } from "./format.js";
+import { message } from "./message.js";
 import { link } from "./query.js";
 import { bounds, fixedRange, readHistory } from "./range.js";
 
@@ -17,7 +18,10 @@ export const eventTypes = { failure: "bad", recovery: "good", change: "warn", ot
 // typeOf keeps what a cut-off node believed apart from the failures.
 const typeOf = ({ type = "other", ownView }) => (ownView ? "other" : type);
 
-export const readTimeline = (query) => readHistory("/v1/events", query, { profile: query.profile, location: query.location, limit: maxEvents });
+// readTimeline cannot leave the type "other" to the node, because typeOf adds to it.
+export const readTimeline = (query) => readHistory("/v1/events", query, {
+  profile: query.profile, location: query.location, type: query.type !== "other" && query.type, limit: maxEvents,
+});
 
 const ofType = (events, type) => events.filter((e) => !type || typeOf(e) === type);
 
@@ -42,20 +46,25 @@ export function omittedEvents(timeline, query) {
 
 // eventText describes an event, and adds its author and the reason, unless the text quotes that.
 export function eventText({ kind, text, by, reason, ownView }) {
-  const namesAuthor = ["switched", "location_scaled"].includes(kind);
-  const details = [by && by !== "file" && !namesAuthor && `By ${caller(by)}`, reason && !text.includes(reason) && reason].filter(Boolean);
-  return [ownView && h("span", { class: "quiet" }, "Own view of a cut-off node: "), withCommands(text), details.length > 0 && note(details.join(": "))];
+  const namesAuthor = by === "file" || ["switched", "location_scaled"].includes(kind) || (by && text.includes(` by ${caller(by)}`));
+  const [author, unquoted] = [by && !namesAuthor && `By ${caller(by)}`, reason && !text.includes(reason) && shortened(reason)];
+  return [
+    ownView && h("span", { class: "quiet" }, "Own view of a cut-off node: "), message(text, reason),
+    (author || unquoted) && note(author, author && unquoted && ": ", unquoted),
+  ];
 }
+
+export const eventKey = (e) => `${e.at} ${e.kind} ${e.subject}`;
 
 export function timelineTable(timeline, query) {
   const around = (at) => link("history", { ...query, ...fixedRange(at - context, at + context) });
   const columns = ["Time", "Type", "Event", ...(timeline.events.some((e) => e.nodes) ? ["Recorded by"] : [])];
   const recorders = (nodes = []) => (nodes.length > 1 ? h("span", { title: listOf(nodes) }, count(nodes.length, "node")) : nodes);
   return [
-    paged("events", ofType(timeline.events, query.type).reverse(), pageSize, (events) => table("Events, newest first", columns, events.map((e) => [
+    paged("events", ofType(timeline.events, query.type).reverse(), pageSize, (events) => table("Events, newest first", columns, events.map((e) => keyed(eventKey(e), [
       h("a", { href: around(Date.parse(e.at)), title: "Show the ten minutes around this event" }, h("time", { datetime: e.at }, timestamp(e.at))),
-      badge(eventTypes[typeOf(e)], typeOf(e)), h("div", { class: "prose" }, eventText(e)), recorders(e.nodes),
-    ]), "No events match.")),
+      badge(eventTypes[typeOf(e)], e.planned ? "planned" : typeOf(e)), h("div", { class: "prose" }, eventText(e)), recorders(e.nodes),
+    ])), "No events match.")),
     omittedEvents(timeline, query),
     notes(timeline.notes),
   ];

@@ -3,7 +3,7 @@
 // HTTP requests can be traced only for the present.
 
 import { get, optional, post } from "./api.js";
-import { read } from "./cache.js";
+import { read, redraw } from "./cache.js";
 import { badge, collapsed, definition, note, section, table, whenLoaded } from "./components.js";
 import { h } from "./dom.js";
 import { caller, capitalize, count, country, hostname, number, timestamp, timeZone } from "./format.js";
@@ -17,38 +17,33 @@ export const title = "Trace";
 
 const replayMaxAge = 30000; // ms; history from other nodes can arrive late
 
-export function render({ locations, nodes }) {
+// The headers of the traced request are not stored in the URL, because they may contain credentials.
+let headerLines = "";
+
+export function render({ locations, nodes, limited }) {
   const profiles = readProfiles().data?.profiles ?? [];
   const places = read("/v1/places").data?.places ?? [];
   const query = { name: profiles[0]?.name, ...readQuery() };
-  const source = query.at ? { load: () => replay(query), maxAge: replayMaxAge } : { load: () => resolve(query) };
-  const result = query.name && query.client ? read(`resolve ${JSON.stringify(query)}`, source) : null;
-  const reply = result?.data?.reply;
-  const target = reply && !reply.at && chosenLocation(reply, profiles); // the plan may have changed since
+  const result = query.name && query.client ? readAnswer(query) : null;
+  const reply = result?.data;
+  const gateways = reply && !reply.at && gatewayLocation(reply, locations); // the plan may have changed since
+  const target = gateways || (reply && !reply.at && endpointLocation(reply, profiles));
   return [
-    queryForm(query, profiles, places),
+    queryForm(query, profiles, places, limited),
     section("DNS answer", h("div", { class: "split even" },
       h("div", null, result ? whenLoaded(result, answerDetails) : h("p", { class: "quiet" }, "Enter a client address, select a country or click the map to see the answer that a client would get.")),
       clientMap(places, locations, reply, target))),
     reply?.at ? replaySections(reply) : (reply?.trace?.steps ?? []).map((step) => candidateSection(step, profiles, locations)),
     reply?.latency && roundTripSection(reply.latency),
-    target && section("HTTP request", isUnreachable(target, nodes)
-      ? h("p", null, `The request cannot be traced, because no node in ${locationName(locations, target)} is reachable.`)
-      : whenLoaded(readRequest(query, reply, target), (request) => requestDetails(request, locations))),
+    gateways && !limited && section("HTTP request", isUnreachable(gateways, nodes)
+      ? h("p", null, `The request cannot be traced, because no node in ${locationName(locations, gateways)} is reachable.`)
+      : whenLoaded(readRequest(query, reply, gateways), (request) => requestDetails(request, locations))),
   ];
 }
 
-// resolve queries as the client's resolver would, with and without EDNS Client Subnet.
-async function resolve({ name, type, client, resolver }) {
-  const lookUp = (params) => get("/v1/resolve?" + new URLSearchParams({ name, type: type || "A", explain: "true", ...params }));
-  const [reply, withoutSubnet] = await Promise.all([lookUp({ client, ...(resolver && { resolver }) }), lookUp({ resolver: resolver || client.split("/")[0] })]);
-  const isNegative = reply.answers.length === 0 && !reply.profile;
-  return { reply, withoutSubnet, ttl: (isNegative ? await negativeTTL(lookUp) : null) ?? reply.ttl };
-}
-
-async function replay({ name, type, client, resolver, at }) {
-  const reply = await get("/v1/resolve?" + encode({ name, type, client, resolver, at, explain: "true" }), 20);
-  return { reply, ttl: reply.answers.length > 0 ? reply.ttl : null };
+function readAnswer({ name, type, client, resolver, at }) {
+  const path = "/v1/resolve?" + encode({ name, type, client, resolver, at, explain: "true" });
+  return read(path, at ? { load: () => get(path, 20), maxAge: replayMaxAge } : { load: () => get(path) });
 }
 
 // replaySections explains the answer of each group of name servers. It passes no profiles or
@@ -61,20 +56,22 @@ function replaySections(reply) {
   ];
 }
 
-// negativeTTL returns how long resolvers cache a negative answer, which is the lower of
-// the SOA record's TTL and its last field (RFC 2308).
-async function negativeTTL(lookUp) {
-  const { zone } = await get("/v1/status");
-  const soa = (await lookUp({ name: zone, type: "SOA" })).answers[0];
-  return soa ? Math.min(soa.ttl, Number(soa.data.split(" ").at(-1))) : null;
+// readRequest traces the request on a gateway of the location, which may be slow to respond.
+function readRequest({ client, scheme = "https", method = "GET", path = "/" }, reply, target) {
+  const base = `${scheme}://${hostname(reply.name)}`;
+  const url = URL.parse(path, base)?.href ?? path; // the node rejects an invalid URL
+  const body = { url, method: method.toUpperCase(), headers: parseHeaders(headerLines), client: client.split("/")[0], location: target, explain: true };
+  return read(`request ${JSON.stringify(body)}`, { load: () => optional(post("/v1/request", body)) });
 }
 
-// readRequest traces the request on a gateway of the location, which may be slow to respond.
-function readRequest({ client, path }, reply, target) {
-  const base = `http://${hostname(reply.name)}`;
-  const url = URL.canParse(path ?? "/", base) ? new URL(path ?? "/", base).href : path; // the node rejects an invalid URL
-  const body = { url, client: client.split("/")[0], location: target, explain: true };
-  return read(`request ${JSON.stringify(body)}`, { load: () => optional(post("/v1/request", body)) });
+// parseHeaders parses lines of the form "Name: value". An invalid line gives null.
+const parseHeaders = (text) => text.split("\n").filter((line) => line.trim()).map((line) => {
+  const [, name, value] = line.trim().match(/^([\w!#$%&'*+.^|~-]+):\s*(.*)$/) ?? [];
+  return name ? { name, value } : null;
+});
+
+function checkHeaders({ target }) {
+  target.setCustomValidity(parseHeaders(target.value).includes(null) ? "Write each header on its own line, as Name: value." : "");
 }
 
 function isUnreachable(locationID, nodes) {
@@ -82,16 +79,22 @@ function isUnreachable(locationID, nodes) {
   return local.length > 0 && local.every((n) => ["dead", "left"].includes(n.member));
 }
 
-// chosenLocation returns the id of the location whose gateways are in the answer.
-function chosenLocation({ trace }, profiles) {
-  const step = trace?.steps?.at(-1);
-  const chosen = step?.candidates.find((c) => c.chosen);
-  return profiles.find((p) => p.name === step?.name)?.endpoints.find((e) => e.name === chosen?.endpoint)?.location;
+// gatewayLocation returns the id of the location whose gateways are in the answer.
+function gatewayLocation({ endpoints, answers }, locations) {
+  const isAnswered = (gateway) => answers.some((a) => a.data === gateway.address);
+  return (locations.find((l) => endpoints.includes(l.name)) ?? locations.find((l) => l.gateways.some(isAnswered)))?.id;
+}
+
+// endpointLocation returns the id of the location that the plan gives for the first endpoint in the answer.
+function endpointLocation({ endpoints }, profiles) {
+  return profiles.flatMap((p) => p.endpoints.filter((e) => `${p.name}/${e.name}` === endpoints[0]))[0]?.location;
 }
 
 function submitQuery(event) {
   event.preventDefault();
+  headerLines = event.currentTarget.elements.headers?.value ?? "";
   location.hash = link("trace", formValues(event.currentTarget));
+  redraw(); // the URL stays the same if only the headers have changed
 }
 
 // traceFrom submits the form with a client network in a place.
@@ -102,18 +105,27 @@ function traceFrom(place) {
   form.requestSubmit();
 }
 
-function queryForm(query, profiles, places) {
+function queryForm(query, profiles, places, limited) {
   const input = (name, properties) => h("input", { id: name, name, value: query[name], autocomplete: "off", spellcheck: "false", ...properties });
+  const select = (name, values) => h("select", { id: name, name }, values.map((v) => h("option", { key: v, selected: v === query[name] }, v)));
   const countries = places.map((p) => [country(p.code), p]).sort(([a], [b]) => a.localeCompare(b));
   return h("form", { id: "query", class: "query", onsubmit: submitQuery },
     field("Client", input("client", { required: true, placeholder: "IP address or network" })),
     field("Or select a country", h("select", { id: "country", onchange: (event) => traceFrom(places.find((p) => p.code === event.target.value)) },
-      h("option", { value: "" }, "Select…"), countries.map(([name, p]) => h("option", { value: p.code, selected: p.client === query.client }, name)))),
-    field("Name", input("name", { required: true, list: "names" }), h("datalist", { id: "names" }, profiles.map((p) => h("option", { value: p.name })))),
-    field("Record type", h("select", { id: "type", name: "type" }, ["A", "AAAA", "HTTPS"].map((t) => h("option", { selected: t === query.type }, t)))),
-    field("Request path", input("path", { placeholder: "/" })),
+      h("option", { value: "" }, "Select…"), countries.map(([name, p]) => h("option", { key: p.code, value: p.code, selected: p.client === query.client }, name)))),
+    field("Name", input("name", { required: true, list: "names" }), h("datalist", { id: "names" }, profiles.map((p) => h("option", { key: p.name, value: p.name })))),
+    field("Record type", select("type", ["A", "AAAA", "HTTPS"])),
     field("Resolver", input("resolver", { placeholder: "same as the client" })),
     field(`Time in ${timeZone} (empty for now)`, timeInput("at", query.at)),
+    !limited && [
+      h("div", { class: "break" }),
+      field("Method", input("method", { placeholder: "GET", size: 8 })),
+      field("Scheme", select("scheme", ["https", "http"])),
+      field("Request path", input("path", { placeholder: "/" })),
+      field("Headers, one per line", h("textarea", {
+        id: "headers", rows: 1, cols: 40, placeholder: "Name: value", spellcheck: "false", oninput: checkHeaders,
+      }, headerLines)),
+    ],
     h("button", { class: "primary" }, "Trace"),
     query.at && h("a", { href: link("trace", { ...query, at: null }) }, "Show the current answer"));
 }
@@ -140,31 +152,20 @@ function nearest(places, longitude, latitude) {
   return places.reduce((best, p) => (closeness(p) > closeness(best) ? p : best));
 }
 
-const reasons = {
-  no_majority: "SERVFAIL, because this node is out of contact with too many locations",
-  available: "Selected from the healthy endpoints", drill: "Only endpoints in a drill are left", bestEffort: "Only unhealthy endpoints are left",
-};
-
-// answerReason explains an answer, including one that no profile produced.
-function answerReason(reply) {
-  if (reply.reason) return reasons[reply.reason] ?? reply.reason;
-  if (reply.answers.length > 0) return "Static record in the zone";
-  if (reply.rcode === "NXDOMAIN") return `The name ${hostname(reply.name)} does not exist`;
-  if (reply.rcode === "NOERROR") return `The name has no ${reply.type} record`;
-  return reply.rcode === "REFUSED" ? "The name is not in a zone of this server" : reply.rcode;
-}
-
-function answerDetails({ reply, withoutSubnet, ttl }) {
+function answerDetails(reply) {
+  const { at, answers, rcode, scope, ttl, withoutSubnet } = reply;
+  const cached = answers.length > 0 || ["NOERROR", "NXDOMAIN"].includes(rcode);
+  const audience = scope ? `clients in the same /${scope}` : "all clients of the resolver";
   return [
     h("p", { class: "answer" }, answerText(reply)),
-    reply.at && replaySummary(reply),
+    at && replaySummary(reply),
     h("dl", null,
-      reply.at && definition("Time", timestamp(reply.at)),
-      definition("Reason", answerReason(reply)),
+      at && definition("Time", timestamp(at)),
+      definition("Reason", capitalize(reply.why ?? rcode)),
       definition("Client", reply.client ?? "unknown", reply.geo && ` in ${country(reply.geo)}`, reply.block && ` (block ${reply.block})`),
-      ttl !== null && definition("Cached for", `${count(ttl, "second")}, for ${reply.scope ? `clients in the same /${reply.scope}` : "all clients of the resolver"}`),
-      withoutSubnet && definition("Without ECS", answerText(reply) === answerText(withoutSubnet) ? "Same answer"
-        : `${answerText(withoutSubnet)}, based on the resolver's address ${withoutSubnet.resolver}`)),
+      cached && definition("Cached for", `${count(ttl, "second")}${answers.length > 0 ? "" : " (negative TTL)"}, for ${audience}`),
+      !at && definition("Without ECS", withoutSubnet
+        ? `${answerText(withoutSubnet)}, based on the resolver's address ${withoutSubnet.resolver}` : "The client subnet makes no difference")),
   ];
 }
 
@@ -174,7 +175,7 @@ function overrideNote(profileName, endpointName, profiles, locations) {
   const endpoint = profile?.endpoints.find((e) => e.name === endpointName);
   const site = locations.find((l) => l.id === endpoint?.location);
   const [intent, undo] = [
-    [site, "disableGateway", "true", `location enable ${site?.id}`],
+    [site, "disableGateway", "true", `location enable ${site?.run?.realLoss ? `--playbook ${site.run.name}` : site?.id}`],
     [endpoint, "endpointStatus", "Disabled", `endpoint enable ${profileName}/${endpointName}`],
     [profile, "profileStatus", "Disabled", `profile enable ${profileName}`],
   ].map(([object, property, disabled, command]) => [object?.settings?.find((s) => s.property === property && s.effective === disabled)?.intent, command])
@@ -185,7 +186,7 @@ function overrideNote(profileName, endpointName, profiles, locations) {
 
 function candidateSection(step, profiles, locations, titleSuffix = "") {
   return section(`Endpoints of ${step.name}${titleSuffix}`, [
-    table(`Endpoints of ${step.name}`, ["Endpoint", "Selected", "Status", "Reason"], step.candidates.map((c) => [
+    step.candidates && table(`Endpoints of ${step.name}`, ["Endpoint", "Selected", "Status", "Reason"], step.candidates.map((c) => [
       c.endpoint, c.chosen ? badge("good", "yes") : "no", badge(tierKinds[c.tier] ?? "plain", c.status),
       [c.why, c.tier === "off" && overrideNote(step.name, c.endpoint, profiles, locations)],
     ])),
@@ -207,6 +208,7 @@ const memberOutcomes = {
   chosen: ["good", "selected"], next: ["plain", "next"], standby: ["plain", "standby"], locationDisabled: ["off", "location disabled"],
   outlier: ["bad", "worse than the other members"],
   locationLost: ["bad", "location in a drill"], probesFail: ["bad", "failing health checks"], noReadyPods: ["bad", "no ready pods"],
+  otherLocation: ["off", "not in the location of the direct name"],
   standbyLocation: ["off", "in a location that is not active"],
   outsideBoundary: ["off", "outside the residency boundary"],
 };
@@ -217,13 +219,13 @@ function requestDetails(request, locations) {
     h("p", { class: "answer" }, capitalize(request.text)),
     h("dl", null,
       definition("Request", `${request.method} ${request.url}`),
-      definition("Gateway", `${request.node} in ${locationName(locations, request.location)}`),
-      relay && definition(relay.to ? "Relayed" : "Not relayed", relay.to && `to ${locationName(locations, relay.to)}: `, relay.why),
+      definition(relay?.to ? "Received in" : "Gateway", !relay?.to && `${request.node} in `, locationName(locations, request.location)),
+      relay && definition(relay.to ? "Relayed to" : "Not relayed", relay.to && `${relay.node} in ${locationName(locations, relay.to)}: `, relay.why),
       definition("API", request.api ?? "No API matches", request.operation && `, operation ${request.operation}`),
       request.status && definition("Status", request.status, request.reason && ` (${request.reason})`)),
     request.policies?.length > 0 && collapsed(count(request.policies.length, "policy step"),
-      h("ol", null, request.policies.map((p) => h("li", null, `${p.section}, ${p.element}: ${p.text}`)))),
-    request.forwards.map((f) => f.members?.length > 0 && table(`Members of ${f.target}`, ["Backend", "Outcome", "Priority#", "Weight#", "Circuit breaker"], f.members.map((m) => [
+      h("ol", null, request.policies.map((p) => h("li", { key: `${p.section} ${p.path}` }, `${p.section}, ${p.element}: ${p.text}`)))),
+    request.forwards.map((f) => f.members?.some((m) => m.backend) && table(`Members of ${f.target}`, ["Backend", "Outcome", "Priority#", "Weight#", "Circuit breaker"], f.members.map((m) => [
       m.backend, badge(...memberOutcomes[m.why] ?? ["bad", m.why]), number(m.priority), number(m.weight), m.breaker.state,
     ]))),
   ];

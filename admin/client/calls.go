@@ -65,12 +65,12 @@ type HealthFilter struct {
 	Profile  string
 	Location string // location ID
 	Verdict  string // unchecked, up or down
-	Limit    int    // between 1 and 10000; 0 uses the server's default
 }
 
 // Health lists the health check targets that match f.
 func (c *Client) Health(ctx context.Context, f HealthFilter) (api.Health, error) {
-	return get[api.Health](ctx, c, "/v1/health", queryOf("profile", f.Profile, "location", f.Location, "verdict", f.Verdict, "limit", nonZero(f.Limit)))
+	query := queryOf("profile", f.Profile, "location", f.Location, "verdict", f.Verdict)
+	return getAll(ctx, c, "/v1/health", query, func(h api.Health) (int, int) { return len(h.Targets), h.Total })
 }
 
 // Probe probes a target once, from the node that handles the request.
@@ -83,9 +83,10 @@ func (c *Client) Release(ctx context.Context, target string) (api.Released, erro
 	return doJSON[api.Released](ctx, c, call{method: http.MethodPost, path: "/v1/health/" + url.PathEscape(target) + "/release"})
 }
 
-// Profiles lists the profiles. A limit of 0 uses the server's default.
-func (c *Client) Profiles(ctx context.Context, limit int) (api.Profiles, error) {
-	return get[api.Profiles](ctx, c, "/v1/profiles", queryOf("limit", nonZero(limit)))
+// Profiles lists all profiles.
+func (c *Client) Profiles(ctx context.Context) (api.Profiles, error) {
+	count := func(p api.Profiles) (int, int) { return len(p.Profiles), p.Total }
+	return getAll(ctx, c, "/v1/profiles", queryOf(), count)
 }
 
 // Profile returns one profile.
@@ -124,7 +125,7 @@ func (c *Client) Metrics(ctx context.Context) (string, error) {
 // ClusterAudit lists the newest matching entries of the audit logs of all nodes.
 func (c *Client) ClusterAudit(ctx context.Context, q api.AuditQuery) (api.ClusterAudit, error) {
 	pairs := append(periodFilters(q.Since, q.Until),
-		"node", q.Node, "caller", q.Caller, "before", q.Before, "limit", nonZero(q.Limit))
+		"node", q.Node, "caller", q.Caller, "operation", q.Operation, "before", q.Before, "limit", nonZero(q.Limit))
 	return get[api.ClusterAudit](ctx, c, "/v1/cluster/audit", queryOf(pairs...))
 }
 
@@ -248,6 +249,18 @@ func (c *Client) Simulate(ctx context.Context, s api.Scenario) (api.Forecast, er
 func (c *Client) StartDrill(ctx context.Context, o api.DrillOrder, t api.ChangeOptions) (api.Change, error) {
 	o.Reason, o.Bypass = t.Reason, t.Bypass
 	return c.change(ctx, http.MethodPost, "/v1/drills", o, t)
+}
+
+// FailOver runs a playbook in a real loss. If location is not empty, the playbook must be for that location.
+func (c *Client) FailOver(ctx context.Context, playbook, location string, t api.ChangeOptions) (api.Change, error) {
+	o := api.FailoverOrder{Location: location, Reason: t.Reason, Bypass: t.Bypass}
+	return c.change(ctx, http.MethodPost, "/v1/playbooks/"+url.PathEscape(playbook)+"/failover", o, t)
+}
+
+// ContinueDrill continues the run of a playbook.
+func (c *Client) ContinueDrill(ctx context.Context, id string, o api.DrillContinuation, t api.ChangeOptions) (api.Change, error) {
+	o.Reason, o.Bypass = t.Reason, t.Bypass
+	return c.change(ctx, http.MethodPost, "/v1/drills/"+url.PathEscape(id)+"/continue", o, t)
 }
 
 // AbortDrill ends a drill early.
@@ -535,10 +548,10 @@ func (c *Client) Change(ctx context.Context, id string, t api.ChangeOptions) (ap
 }
 
 // Matrix returns each observer's probe result for each target. If conclusion is not
-// empty, it includes only targets with that conclusion. A limit of 0 uses the server's
-// default.
-func (c *Client) Matrix(ctx context.Context, conclusion string, limit int) (api.Matrix, error) {
-	return get[api.Matrix](ctx, c, "/v1/health/matrix", queryOf("conclusion", conclusion, "limit", nonZero(limit)))
+// empty, it includes only targets with that conclusion.
+func (c *Client) Matrix(ctx context.Context, conclusion string) (api.Matrix, error) {
+	count := func(m api.Matrix) (int, int) { return len(m.Targets), m.Total }
+	return getAll(ctx, c, "/v1/health/matrix", queryOf("conclusion", conclusion), count)
 }
 
 // maxLine is the size limit of a line in the event stream, in bytes.

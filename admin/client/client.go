@@ -97,6 +97,24 @@ func get[T any](ctx context.Context, c *Client, path string, query url.Values) (
 	return doJSON[T](ctx, c, call{method: http.MethodGet, path: path, query: query})
 }
 
+// getAll returns a complete list or an error. If the server has applied a limit of its own, getAll repeats
+// the request with a higher one.
+func getAll[T any](
+	ctx context.Context, c *Client, path string, query url.Values, count func(T) (listed, total int),
+) (T, error) {
+	for {
+		out, err := get[T](ctx, c, path, query)
+		listed, total := count(out)
+		if err != nil || listed >= total {
+			return out, err
+		}
+		if query.Has("limit") {
+			return out, fmt.Errorf("the response to GET %s has only %d of %d entries", path, listed, total)
+		}
+		query.Set("limit", nonZero(total))
+	}
+}
+
 // doJSON makes a call within the client's timeout and decodes the JSON response.
 func doJSON[T any](ctx context.Context, c *Client, req call) (out T, err error) {
 	ctx, cancel := context.WithTimeout(ctx, c.timeout+req.wait)

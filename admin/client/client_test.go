@@ -83,15 +83,15 @@ func TestRequests(t *testing.T) {
 		}, "GET /v1/resolve?client=2001%3Adb8%3A%3A7%2F56&explain=true&name=%2A.a%26b&resolver=192.0.2.1&type=AAAA"},
 		{func(ctx context.Context) error { return first(c.Health(ctx, client.HealthFilter{})) }, "GET /v1/health"},
 		{func(ctx context.Context) error {
-			return first(c.Health(ctx, client.HealthFilter{Profile: "shop", Location: "westus2", Verdict: "down", Limit: 5}))
-		}, "GET /v1/health?limit=5&location=westus2&profile=shop&verdict=down"},
+			return first(c.Health(ctx, client.HealthFilter{Profile: "shop", Location: "westus2", Verdict: "down"}))
+		}, "GET /v1/health?location=westus2&profile=shop&verdict=down"},
 		{func(ctx context.Context) error { return first(c.Backends(ctx)) }, "GET /v1/backends"},
 		{func(ctx context.Context) error { return first(c.Backend(ctx, "test1")) }, "GET /v1/backends/test1"},
 		{func(ctx context.Context) error { return first(c.Breakers(ctx)) }, "GET /v1/breakers"},
 		{func(ctx context.Context) error { return first(c.Request(ctx, api.RequestQuery{URL: "http://h/"})) }, "POST /v1/request"},
 		{func(ctx context.Context) error { return first(c.Probe(ctx, "shop/us")) }, "POST /v1/health/shop%2Fus/probe"},
 		{func(ctx context.Context) error { return first(c.Release(ctx, "shop/us")) }, "POST /v1/health/shop%2Fus/release"},
-		{func(ctx context.Context) error { return first(c.Profiles(ctx, 3)) }, "GET /v1/profiles?limit=3"},
+		{func(ctx context.Context) error { return first(c.Profiles(ctx)) }, "GET /v1/profiles"},
 		{func(ctx context.Context) error { return first(c.Profile(ctx, "../x")) }, "GET /v1/profiles/..%2Fx"},
 		{func(ctx context.Context) error { return first(c.Locations(ctx)) }, "GET /v1/locations"},
 		{func(ctx context.Context) error { return first(c.Zone(ctx)) }, "GET /v1/zone"},
@@ -103,7 +103,7 @@ func TestRequests(t *testing.T) {
 		{func(ctx context.Context) error {
 			return first(c.Change(ctx, "c1", api.ChangeOptions{Wait: "all", Timeout: 3 * time.Second}))
 		}, "GET /v1/changes/c1?timeout=3s&wait=all"},
-		{func(ctx context.Context) error { return first(c.Matrix(ctx, "target_down", 2)) }, "GET /v1/health/matrix?conclusion=target_down&limit=2"},
+		{func(ctx context.Context) error { return first(c.Matrix(ctx, "target_down")) }, "GET /v1/health/matrix?conclusion=target_down"},
 		{func(ctx context.Context) error { return first(c.Plan(ctx)) }, "GET /v1/plan"},
 		{func(ctx context.Context) error { return first(c.PlanDocument(ctx, "41")) }, "GET /v1/plan/document?version=41"},
 		{func(ctx context.Context) error { return first(c.PlanHistory(ctx, 0)) }, "GET /v1/plan/history"},

@@ -40,7 +40,7 @@ func mutate[T any](ctx context.Context, c *Client, req call, t api.ChangeOptions
 
 // waitQuery returns the wait, timeout and dryRun query parameters for t.
 func waitQuery(t api.ChangeOptions) url.Values {
-	query := queryOf("wait", t.Wait)
+	query := queryOf("wait", t.Wait, "ifState", t.IfState)
 	if t.Timeout != 0 {
 		query.Set("timeout", t.Timeout.String())
 	}

@@ -15,7 +15,7 @@ func (c *Client) Timeline(ctx context.Context, q api.EventQuery) (api.Events, er
 
 // eventFilters returns the arguments of queryOf for the filters of q.
 func eventFilters(q api.EventQuery) []string {
-	return append(periodFilters(q.Since, q.Until), "profile", q.Profile, "location", q.Location)
+	return append(periodFilters(q.Since, q.Until), "profile", q.Profile, "location", q.Location, "type", q.Type)
 }
 
 // periodFilters returns the arguments of queryOf for the times that are not zero.

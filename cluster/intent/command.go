@@ -26,7 +26,8 @@ type Command struct {
 	// Drill is true if the command starts or ends a failover drill.
 	Drill bool
 	// Repeat writes a disabling override again even if it is already set. This keeps the object
-	// disabled if another node enables it at the same time.
+	// disabled if another node enables it at the same time. Together with Reset, it clears a
+	// standing override again, so that the nodes confirm that.
 	Repeat bool
 
 	By     string
@@ -173,15 +174,17 @@ const (
 //
 // The result is empty if the same override is already set. However, an override is written again if
 // it has a duration or sets a number of gateways. See also Command.Repeat.
-func Drafts(c Command, in Input) ([]Value, Note) {
+func Drafts(c Command, in Input) ([]Value, Note) { return Fold(in).Drafts(c, in) }
+
+// Drafts is like the function Drafts, if o is the result of folding in.
+func (o Outcome) Drafts(c Command, in Input) ([]Value, Note) {
 	d := draftBuilder{c: c}
-	for _, h := range in.Values {
-		if h.Object == c.Object && h.Property == c.Property && h.Layer < layers {
-			d.heads[h.Layer] = append(d.heads[h.Layer], h)
+	for i := range in.Values {
+		if h := &in.Values[i]; h.Object == c.Object && h.Property == c.Property && h.Layer < layers {
+			d.heads[h.Layer] = append(d.heads[h.Layer], *h)
 		}
 	}
-	now := Fold(in)
-	e := now.At(Target{Object: c.Object, Property: c.Property})
+	e := o.At(Target{Object: c.Object, Property: c.Property})
 	switch {
 	case c.Drill && c.Reset:
 		d.clear(Drill, "")
@@ -193,7 +196,7 @@ func Drafts(c Command, in Input) ([]Value, Note) {
 	case c.For > 0:
 		d.set(Timed)
 	default:
-		d.setStanding(e.Plan, now)
+		d.setStanding(e.Plan, o)
 		// If the command returns traffic gradually (see Ramp), clear any timed override, because it
 		// would take precedence and keep the traffic share fixed.
 		if c.Property.Sheds() && len(c.Detail) > 0 {
@@ -236,7 +239,8 @@ func (d *draftBuilder) setStanding(plan string, now Outcome) {
 		return
 	}
 	v, ok, conflict := Resolve(d.heads[Standing])
-	if !ok || conflict != nil || v.Text != c.Text || now.holds(v.Value) || c.Property.once() || c.addsDetail(v.Value) || replacesRamp(v) {
+	changesDetail := c.addsDetail(v.Value) || replacesRamp(v) || len(c.Detail) == 0 && v.ByPlaybook()
+	if !ok || conflict != nil || v.Text != c.Text || now.holds(v.Value) || c.Property.once() || changesDetail {
 		d.set(Standing)
 	} else if c.Repeat && v.Off() {
 		repeated := c.value(Standing)
@@ -262,7 +266,8 @@ func (d *draftBuilder) set(l Layer) { d.write(d.c.value(l)) }
 // always removed.
 func (d *draftBuilder) clear(l Layer, keep string) {
 	v, ok, conflict := Resolve(d.heads[l])
-	if conflict != nil || ok && (keep == "" || v.Text != keep) {
+	again := d.c.Reset && d.c.Repeat && l == Standing && len(d.heads[l]) > 0
+	if again || conflict != nil || ok && (keep == "" || v.Text != keep) {
 		clearing := d.c
 		clearing.Reset, clearing.Text, clearing.For = true, "", 0
 		d.write(clearing.value(l))

@@ -32,6 +32,8 @@ func TestDrafts(t *testing.T) {
 	over := writtenValue(1, 20, "true").lease(time.Hour, time.Hour)
 	drill := writtenValue(1, 30, "true").drill(time.Hour, 0)
 	disable, enable, reset := Command{Text: "true"}, Command{Text: "false"}, Command{Reset: true}
+	cleared, repeatReset := writtenValue(1, 10, ""), Command{Reset: true, Repeat: true}
+	cleared.Clear = true
 	disableFor, enableFor := Command{Text: "true", For: time.Minute}, Command{Text: "false", For: time.Minute}
 	start, abort := Command{Text: "true", Drill: true, For: time.Minute}, Command{Drill: true, Reset: true}
 	for name, test := range map[string]struct {
@@ -67,6 +69,9 @@ func TestDrafts(t *testing.T) {
 		"enable what a drill takes out too":      {enable, "", []Held{standing, drill}, []string{"standing cleared"}, NoteDrill},
 		"enable --for":                           {enableFor, "", []Held{standing}, []string{"timed false for 1m0s"}, NoteNone},
 		"reset nothing":                          {reset, "true", nil, nil, NoteUnchanged},
+		"reset again":                            {reset, "", []Held{cleared}, nil, NoteUnchanged},
+		"repeat a reset":                         {repeatReset, "", []Held{cleared}, []string{"standing cleared"}, NoteNone},
+		"repeat a reset of nothing":              {repeatReset, "", nil, nil, NoteUnchanged},
 		"reset all overrides":                    {reset, "true", []Held{enabled, timedOff}, []string{"standing cleared", "timed cleared"}, NoteNone},
 		"reset leaves a drill":                   {reset, "", []Held{standing, drill}, []string{"standing cleared"}, NoteDrill},
 		"start a drill":                          {start, "", []Held{standing}, []string{"drill true for 1m0s"}, NoteNone},

@@ -233,12 +233,15 @@ func (f *foldState) apply(h *Held) {
 // If two operators disable the last two locations concurrently, the later override is held.
 func (f *foldState) emptiesProfile(h *Held) bool {
 	others, restricted := f.in.Alternatives[h.Object]
-	if !restricted || h.Property != DisableLocation || h.Layer == Drill || !h.Off() || h.bypasses(catalogue.CheckMinEnabled) {
+	if !restricted || h.Property != DisableLocation || !h.Off() || h.bypasses(catalogue.CheckMinEnabled) {
+		return false
+	}
+	if h.Layer == Drill || h.ByPlaybookDrill() {
 		return false
 	}
 	enabled := func(o Object) bool {
 		s := f.targets[Target{o, DisableLocation}]
-		return s == nil || !DisableLocation.Off(s.text())
+		return s == nil || !DisableLocation.Off(s.text()) || s.by() != nil && s.by().ByPlaybookDrill()
 	}
 	return enabled(h.Object) && !slices.ContainsFunc(others, enabled)
 }

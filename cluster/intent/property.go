@@ -68,6 +68,22 @@ const (
 // It can be added to a backend that is already disabled, so that clients first get time to finish.
 const CloseConnectionsDetail = `{"closeConnections":true}`
 
+// The Detail fields of the overrides with which a playbook moves services. An operator who sets the same override
+// removes the detail, so that the way back does not undo the operator's decision.
+const (
+	PlaybookDrillDetail = `{"playbook":"drill"}`
+	PlaybookLossDetail  = `{"playbook":"loss"}`
+)
+
+// ByPlaybook reports whether a playbook has set the override.
+func (v Value) ByPlaybook() bool {
+	return v.ByPlaybookDrill() || string(v.Detail) == PlaybookLossDetail
+}
+
+// ByPlaybookDrill reports whether the rehearsal of a playbook has set the override. It has no duration, but
+// otherwise acts like a drill.
+func (v Value) ByPlaybookDrill() bool { return string(v.Detail) == PlaybookDrillDetail }
+
 // definition describes where a property applies and which values it accepts. The kinds and allowed
 // fields are space-separated lists.
 type definition struct {

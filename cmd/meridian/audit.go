@@ -43,6 +43,9 @@ func newAuditList(a *globalFlags) *cobra.Command {
 func writeAudit(w io.Writer, page *api.Audit) {
 	output.Table(w, auditColumns(), page.Entries, auditRow)
 	writeAuditHead(w, page.Head)
+	if page.Head.Skipped > 0 {
+		fmt.Fprintf(w, "%d later rejected requests were skipped because of rate limiting\n", page.Head.Skipped)
+	}
 }
 
 func auditColumns() []any {
@@ -67,6 +70,9 @@ func outcomeOf(e *api.AuditEntry) string {
 	text := strings.TrimSpace(e.Outcome + " " + nonZero(e.Status))
 	if e.DryRun {
 		text += " (dry run)"
+	}
+	if e.Skipped > 0 {
+		text += fmt.Sprintf(" (after %d skipped)", e.Skipped)
 	}
 	return text
 }
@@ -126,11 +132,12 @@ func newClusterAudit(a *globalFlags, local *cobra.Command) *cobra.Command {
 	f.AddFlagSet(local.Flags())
 	f.BoolVar(&all, "all", false, "list the entries of all nodes in every output format")
 	f.StringVar(&q.Node, "node", "", "show only the entries of this node")
-	f.StringVar(&q.Caller, "caller", "", "show only the entries of this caller, such as user:alice@example.com")
+	f.StringVar(&q.Caller, "caller", "", "show only the entries of this caller, such as token:ci or just ci")
+	f.StringVar(&q.Operation, "operation", "", "show only the entries of this operation, such as patchLocation")
 	f.Var(&since, "since", "start of the period, as a time in UTC or an age such as 90m or 7d")
 	f.Var(&until, "until", "end of the period, in the same format as --since")
 	f.StringVar(&q.Before, "before", "", "list older entries, from the cursor that the previous page printed")
-	filters := []string{"node", "caller", "since", "until", "before"}
+	filters := []string{"node", "caller", "operation", "since", "until", "before"}
 	required := func() bool { return all || slices.ContainsFunc(filters, f.Changed) }
 
 	merged := a.withClient(func(cmd *cobra.Command, _ []string, c *client.Client) error {

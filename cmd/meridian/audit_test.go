@@ -65,10 +65,10 @@ func TestAuditVerify(t *testing.T) {
 // TestAuditList checks that "audit list" and "audit --after" both list the node's own entries.
 func TestAuditList(t *testing.T) {
 	server := fakeNode(t, map[string]any{"GET /v1/audit": api.Audit{
-		Head: api.AuditHead{Seq: 7, Hash: "ab", Missed: 2},
+		Head: api.AuditHead{Seq: 7, Hash: "ab", Missed: 2, Skipped: 4},
 		Entries: []api.AuditEntry{
 			{Seq: 6, At: instant("2026-01-02T03:04:05Z"), Principal: "token:alice", Remote: "192.0.2.1", Operation: "patchLocation", Target: "location/westus2", Status: 200, Outcome: "done", Reason: "planned work", DryRun: true},
-			{Seq: 7, At: instant("2026-01-02T03:04:06Z"), Remote: "192.0.2.9", Path: "/v1/plan", Operation: "none", Status: 401, Outcome: "refused"},
+			{Seq: 7, At: instant("2026-01-02T03:04:06Z"), Remote: "192.0.2.9", Path: "/v1/plan", Operation: "none", Status: 401, Outcome: "refused", Skipped: 9},
 		},
 	}})
 	for _, args := range [][]string{{"audit", "list"}, {"audit", "--after", "0", "--limit", "5"}} {
@@ -76,7 +76,7 @@ func TestAuditList(t *testing.T) {
 		if code != 0 {
 			t.Errorf("%v: got %d %q", args, code, errs)
 		}
-		for _, want := range []string{"token:alice", "planned work", "done 200 (dry run)", "refused 401", "/v1/plan", "head 7:ab", "2 later entries could not be written"} {
+		for _, want := range []string{"token:alice", "planned work", "done 200 (dry run)", "refused 401 (after 9 skipped)", "4 later rejected", "/v1/plan", "head 7:ab", "2 later entries could not be written"} {
 			if !strings.Contains(out, want) {
 				t.Errorf("%v: got %q, want %q in it", args, out, want)
 			}
@@ -98,6 +98,7 @@ func TestClusterAudit(t *testing.T) {
 		{"", 0, "3 (conflict)"},
 		{"--all -o json", 0, "merged entry"},
 		{"--node a --query entries", 0, "merged entry"},
+		{"--operation freeze -o json", 0, "merged entry"},
 		{"list", 0, "own entry"},
 		{"--after 0", 0, "own entry"},
 		{"-o json", 0, "own entry"},

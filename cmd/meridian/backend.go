@@ -22,7 +22,7 @@ func newBackend(a *globalFlags) *cobra.Command {
 	)
 	var closeConnections bool
 	switches := a.switchCommands(switchable{
-		argument: "NAME",
+		argument: "NAME", confirms: true,
 		patch: func(ctx context.Context, c *client.Client, name string, p api.EndpointPatch, t api.ChangeOptions) (api.Change, error) {
 			return c.PatchBackend(ctx, name, api.BackendPatch{Disabled: isDisabled(p.Status), For: p.For, CloseConnections: closeConnections}, t)
 		},

@@ -43,6 +43,7 @@ func writeChange(w io.Writer, c *api.Change) {
 		fmt.Fprintln(w)
 		writeForecast(w, c.Forecast)
 	}
+	lineIfSet(w, "to apply this only if nothing has changed, add --if-state %s", c.State)
 	writeChangeProgress(w, c)
 	if incomplete(c) != nil && c.ID != "" {
 		fmt.Fprintf(w, "accepted, but not yet applied on all requested nodes. To keep waiting, run: meridian change wait %s\n", c.ID)
@@ -188,7 +189,7 @@ func findChange(ctx context.Context, c *client.Client, id string, t api.ChangeOp
 	if !short {
 		return c.Change(ctx, id, t)
 	}
-	all, err := c.Changes(ctx, 0)
+	all, err := c.Changes(ctx, api.MaxLogLimit)
 	if err != nil {
 		return api.Change{}, err
 	}

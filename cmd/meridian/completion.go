@@ -48,7 +48,7 @@ func withDefaultLimit[A any](call func(*client.Client, context.Context, int) (A,
 // for a top-level command applies to all of its subcommands that have no entry.
 func nameSources() map[string]nameSource {
 	locations := namesFrom((*client.Client).Locations, "locations[].id")
-	profiles := namesFrom(withDefaultLimit((*client.Client).Profiles), "profiles[].name")
+	profiles := namesFrom((*client.Client).Profiles, "profiles[].name")
 	backends := namesFrom((*client.Client).Backends, "backends[].name")
 	nodes := namesFrom((*client.Client).Nodes, "nodes[].name")
 	zones := namesFrom((*client.Client).DNSSEC, "zones[].zone")
@@ -66,6 +66,7 @@ func nameSources() map[string]nameSource {
 		"nodes": nodes, "management": nodes,
 		"certificate challenge set": challenges, "certificate challenge delete": challenges,
 		"plan rollback": plans, "plan undo": plans, "plan dismiss": plans, "plan diff": plans,
+		"--playbook":  namesFrom(withDefaultLimit((*client.Client).Drills), "playbooks[].name"),
 		"endpoint":    endpointNames,
 		"health":      namesFrom(targets, "targets[].id"),
 		"change":      namesFrom(withDefaultLimit((*client.Client).Changes), "changes[].id"),
@@ -86,7 +87,7 @@ func nameSources() map[string]nameSource {
 }
 
 func endpointNames(ctx context.Context, c *client.Client) (names []string, err error) {
-	all, err := c.Profiles(ctx, 0)
+	all, err := c.Profiles(ctx)
 	for i := range all.Profiles {
 		for k := range all.Profiles[i].Endpoints {
 			names = append(names, all.Profiles[i].Name+"/"+all.Profiles[i].Endpoints[k].Name)
@@ -121,7 +122,7 @@ func (a *globalFlags) addCompletion(cmd *cobra.Command) {
 			return a.fetchNames(cmd.Context(), names), cobra.ShellCompDirectiveNoFileComp
 		}
 	}
-	for _, flag := range []string{"location", "profile"} {
+	for _, flag := range []string{"location", "profile", "playbook"} {
 		if cmd.Flags().Lookup(flag) != nil {
 			_ = cmd.RegisterFlagCompletionFunc(flag, func(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
 				return a.fetchNames(cmd.Context(), nameSources()["--"+flag]), cobra.ShellCompDirectiveNoFileComp

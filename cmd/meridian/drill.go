@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -21,6 +22,8 @@ import (
 func newDrill(a *globalFlags) *cobra.Command {
 	return group("drill",
 		newDrillStart(a), newDrillAbort(a), newDrillReport(a),
+		newContinuation(a, "approve", api.ApproveStep), newContinuation(a, "continue", api.RetryStep),
+		newContinuation(a, "back", api.GoBack),
 		&cobra.Command{
 			Use: "status [ID]", Aliases: []string{"show"}, Args: cobra.MaximumNArgs(1),
 			RunE: runQuery(a, func(ctx context.Context, c *client.Client, args []string) (api.Drill, error) {
@@ -89,6 +92,10 @@ func drillEnd(w io.Writer, d *api.Drill) string {
 }
 
 func writeDrill(w io.Writer, d *api.Drill) {
+	if d.Playbook != nil {
+		writeRun(w, d)
+		return
+	}
 	fmt.Fprintf(w, "drill %s of %s, mode %s, %s %s\n", d.ID, drillSubject(d.Location, d.Profile), d.Mode, d.State,
 		strings.TrimSpace(drillEnd(w, d)+" "+d.Why))
 	fmt.Fprintf(w, "by %s %q, %s to %s, ended %s\n", api.DescribeCaller(d.By), d.Reason, formatTime(&d.At), formatTime(&d.Until), formatTime(d.Ended))
@@ -138,7 +145,7 @@ func writeDrillWarnings(w io.Writer, d *api.Drill) {
 	if len(d.Missing) > 0 {
 		output.Line(w, "warning: the measurements of %s could not be read and are not included", strings.Join(d.Missing, ", "))
 	}
-	output.Lines(w, "warning: ", d.Regressions)
+	output.Lines(w, "warning: ", slices.Concat(d.UnmetLimits, d.Regressions))
 	if len(d.Incomplete) > 0 && !d.DNSOnly {
 		output.Line(w, "warning: some requests were not counted: %s", strings.Join(d.Incomplete, "; "))
 	}
@@ -172,14 +179,21 @@ func drillResult(d *api.Drill) string {
 
 func writeDrills(w io.Writer, all *api.Drills) {
 	output.Table(w, []any{"DRILL", "LOCATION", "MODE", "STATE", "END", "STARTED", "LIMITS", "BY", "REASON"}, all.Drills, func(d *api.Drill) []any {
+		mode, state := d.Mode, d.State
+		if d.Playbook != nil && !output.PrinterOf(w).TSV {
+			mode, state = "playbook", d.Playbook.State
+		}
 		return []any{
-			d.ID, drillSubject(d.Location, d.Profile), d.Mode, d.State, orDash(drillEnd(w, d)),
+			d.ID, drillSubject(d.Location, d.Profile), mode, state, orDash(drillEnd(w, d)),
 			formatTime(&d.At), drillResult(d), d.By, d.Reason,
 		}
 	})
 	for i := range all.Schedules {
 		s := &all.Schedules[i]
 		fmt.Fprintf(w, "schedule %s of %s: %s, next %s %s\n", s.Name, drillSubject(s.Location, s.Profile), s.Window, formatTime(s.Next), s.Blocked)
+	}
+	for _, b := range all.Playbooks {
+		output.Line(w, "playbook %s leaves %s", b.Name, locationLabel(b.From))
 	}
 }
 
@@ -247,7 +261,7 @@ func drillProblem(d *api.Drill) string {
 	case d.Verdict == "met":
 		return ""
 	case d.Verdict == "not_met":
-		return strings.Join(append([]string{"the limits were not met"}, d.Regressions...), "; ")
+		return strings.Join(slices.Concat([]string{"the limits were not met"}, d.UnmetLimits, d.Regressions), "; ")
 	case d.Verdict == "":
 		return "the drill has no limits to check; start drills with a limit such as --max-errors or --max-recovery-seconds"
 	}
@@ -268,14 +282,19 @@ func newDrillStart(a *globalFlags) *cobra.Command {
 	s := &drillStart{}
 	cmd := command("start LOCATION --for DURATION")
 	s.addFlags(cmd)
-	_ = cmd.MarkFlagRequired("for")
-	return a.guardedMutation(cmd, func(ctx context.Context, c *client.Client, args []string, t api.ChangeOptions) (api.Change, error) {
-		s.body.Location = args[0]
+	send := func(ctx context.Context, c *client.Client, playbook, location string, t api.ChangeOptions) (api.Change, error) {
+		s.body.Playbook, s.body.Location = playbook, location
 		if err := s.buildRequest(cmd); err != nil {
 			return api.Change{}, err
 		}
 		return s.start(ctx, cmd.ErrOrStderr(), c, t)
+	}
+	a.guardedMutation(cmd, func(ctx context.Context, c *client.Client, args []string, t api.ChangeOptions) (api.Change, error) {
+		return send(ctx, c, "", args[0], t)
 	})
+	a.addPlaybookFlag(cmd, "rehearse this playbook; the location is then optional", []string{"for", "share", "profile"}, send)
+	_ = cmd.MarkFlagRequired("for")
+	return cmd
 }
 
 // start starts the drill. If a dry run shows that it scales locations first, start says so and
@@ -294,7 +313,7 @@ func (s *drillStart) start(ctx context.Context, progress io.Writer, c *client.Cl
 	trial.DryRun = true
 	planned, _ := c.StartDrill(ctx, s.body, trial) // the real call reports any error
 	for _, f := range planned.Findings {
-		if f.Severity == "refusal" {
+		if f.Severity == api.Refusal {
 			break
 		}
 		if f.Rule == api.RuleScaling {

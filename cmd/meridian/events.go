@@ -28,7 +28,7 @@ func newEvents(a *globalFlags) *cobra.Command {
 	cmd := command("events")
 	list := runQuery(a, func(ctx context.Context, c *client.Client, _ []string) (api.Events, error) {
 		if local {
-			return c.Events(ctx, "", 0)
+			return c.Events(ctx, "", maxEventLimit) // the whole log
 		}
 		q.Since, q.Until = since.Time, until.Time
 		return c.Timeline(ctx, q)
@@ -53,10 +53,11 @@ func newEvents(a *globalFlags) *cobra.Command {
 	f.Var(&until, "until", "end of the period, in the same format as --since")
 	f.StringVar(&q.Profile, "profile", "", "show only events that concern this profile")
 	f.StringVar(&q.Location, "location", "", "show only events that concern this location")
+	f.StringVar(&q.Type, "type", "", "show only events of this type: failure, recovery, change or other")
 	f.IntVar(&q.Limit, "limit", 1000, "maximum number of past events to list, up to 10000")
 	f.BoolVar(&local, "local", false, "list the connected node's own log instead of the cluster's timeline")
 	cmd.MarkFlagsMutuallyExclusive("follow", "until")
-	for _, filter := range []string{"since", "until", "profile", "location", "limit"} {
+	for _, filter := range []string{"since", "until", "profile", "location", "type", "limit"} {
 		cmd.MarkFlagsMutuallyExclusive("local", filter)
 	}
 	return cmd

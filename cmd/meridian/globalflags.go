@@ -144,11 +144,19 @@ func runCheck[T any](a *globalFlags, fetch fetchFunc[T], write func(w io.Writer,
 		if err != nil {
 			return err
 		}
+		defer noteIfMore(cmd.ErrOrStderr(), found)
 		if err := a.show(cmd.OutOrStdout(), found, func(w io.Writer) { write(w, &found) }); err != nil || passed(&found) {
 			return err
 		}
 		return exitError(exitRefused)
 	})
+}
+
+// noteIfMore tells the user if result is only a part of a log.
+func noteIfMore(w io.Writer, result any) {
+	if page, ok := result.(interface{ HasMore() bool }); ok && page.HasMore() {
+		fmt.Fprintln(w, "note: there are more entries than --limit")
+	}
 }
 
 // listCommand makes cmd list the most recent items, and gives it a --limit flag.

@@ -23,7 +23,7 @@ func newHealth(a *globalFlags) *cobra.Command {
 		return c.Health(ctx, filter)
 	}, writeHealth)
 	observers := runQuery(a, func(ctx context.Context, c *client.Client, _ []string) (api.Matrix, error) {
-		return c.Matrix(ctx, "", 0)
+		return c.Matrix(ctx, "")
 	}, writeMatrix)
 	cmd := subcommand("health", ifFlag(&matrix, observers, list))
 	f := cmd.Flags()

@@ -43,6 +43,7 @@ func newLocation(a *globalFlags) *cobra.Command {
 			s.Flags().Var((*nonEmptyFlag)(&share), "share", "give the location only this percentage of its clients, such as 5%")
 			s.Flags().Var((*nonEmptyFlag)(&over), "over", "raise its share to 100% in steps over this time, such as 10m; stops if errors rise")
 		}
+		a.addLocationPlaybook(s)
 	}
 	cmd.AddCommand(switches...)
 	return cmd

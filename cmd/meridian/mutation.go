@@ -23,6 +23,7 @@ type mutationFlags struct {
 	reason string
 	bypass []string
 	dryRun bool
+	state  string
 
 	needsReason bool // --reason is required
 }
@@ -32,6 +33,7 @@ func (o *mutationFlags) addFlags(cmd *cobra.Command) {
 	f.StringVar(&o.wait, "wait", api.WaitReachable, "which nodes must apply the change before the command returns: none, reachable or all")
 	f.StringVar(&o.reason, "reason", "", "reason for the change, shown to other operators and recorded in the audit log")
 	f.BoolVar(&o.dryRun, "dry-run", false, "show the changes without applying them")
+	f.Var((*nonEmptyFlag)(&o.state), "if-state", "refuse the change if the state differs from the one that --dry-run has printed")
 	_ = cmd.RegisterFlagCompletionFunc("wait", cobra.FixedCompletions([]string{api.WaitNone, api.WaitReachable, api.WaitAll}, cobra.ShellCompDirectiveNoFileComp))
 }
 
@@ -90,7 +92,7 @@ func (a *globalFlags) mutationWithFlags(cmd *cobra.Command, o *mutationFlags, se
 }
 
 func (o *mutationFlags) terms(a *globalFlags) api.ChangeOptions {
-	return api.ChangeOptions{Reason: o.reason, Bypass: o.bypass, Wait: o.wait, Timeout: a.timeout, DryRun: o.dryRun}
+	return api.ChangeOptions{Reason: o.reason, Bypass: o.bypass, Wait: o.wait, Timeout: a.timeout, DryRun: o.dryRun, IfState: o.state}
 }
 
 // switchable describes a kind of object that operators can disable and enable.
@@ -171,6 +173,9 @@ func (ask confirmation) changeIfConfirmed(
 	}
 	if len(findings) > 0 && !askYes(ctx, in, out, ask.question) {
 		return api.Change{}, errors.New("not confirmed, so nothing was changed")
+	}
+	if len(findings) > 0 { // the answer is about this preview
+		t.IfState = preview.State
 	}
 	return change(t)
 }

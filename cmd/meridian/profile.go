@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -19,7 +20,7 @@ import (
 
 func newProfile(a *globalFlags) *cobra.Command {
 	cmd := group("profile",
-		subcommand("list", runQuery(a, noArgument(withDefaultLimit((*client.Client).Profiles)), writeProfiles)),
+		subcommand("list", runQuery(a, noArgument((*client.Client).Profiles), writeProfiles)),
 		subcommand("show NAME", runQuery(a, firstArgument((*client.Client).Profile), writeProfile)),
 		newProfileActivate(a), newProfileSwitchover(a), newProfileRelease(a), newProfileMaintenance(a),
 	)
@@ -58,6 +59,9 @@ func writeProfile(w io.Writer, p *api.Profile) {
 		}
 		return []any{e.Name, targetOf(e), status, e.Tier, e.Candidate, e.Why}
 	})
+	for _, location := range slices.Sorted(maps.Keys(p.DirectNames)) {
+		output.Line(w, "direct name in %s: %s", location, p.DirectNames[location])
+	}
 }
 
 // orFailing replaces the status Online if the application fails in the named services or locations.
@@ -105,7 +109,7 @@ func newService(a *globalFlags) *cobra.Command {
 }
 
 func listServices(ctx context.Context, c *client.Client, _ []string) (api.Profiles, error) {
-	all, err := withDefaultLimit((*client.Client).Profiles)(c, ctx)
+	all, err := c.Profiles(ctx)
 	return withoutGenerated(all), err
 }
 
@@ -133,7 +137,7 @@ func activationCommand(a *globalFlags, use string, keywords ...string) *cobra.Co
 		var names []string
 		switch len(args) {
 		case 0:
-			names = a.fetchNames(cmd.Context(), namesFrom(withDefaultLimit((*client.Client).Profiles), "profiles[?active].name"))
+			names = a.fetchNames(cmd.Context(), namesFrom((*client.Client).Profiles, "profiles[?active].name"))
 		case 1:
 			profile := func(c *client.Client, ctx context.Context) (api.Profile, error) { return c.Profile(ctx, args[0]) }
 			names = append(a.fetchNames(cmd.Context(), namesFrom(profile, "endpoints[].location")), keywords...)

@@ -68,6 +68,14 @@ func writeResolve(w io.Writer, r *api.ResolveResult) {
 		return
 	}
 	printIfSet(w, "%s\n", r.TraceText)
+	if other := r.WithoutSubnet; other != nil {
+		var data []string
+		for _, rr := range other.Answers {
+			data = append(data, rr.Data)
+		}
+		fmt.Fprintf(w, "if resolver %s sends no client subnet, it gets %s\n\n",
+			other.Resolver, cmp.Or(strings.Join(data, ", "), "no records"))
+	}
 	fmt.Fprintf(w, "%s %s: %s", r.Name, r.Type, r.Rcode)
 	if r.Client != "" {
 		fmt.Fprintf(w, " for %s, scope /%d", r.Client, r.Scope)
@@ -76,6 +84,11 @@ func writeResolve(w io.Writer, r *api.ResolveResult) {
 		fmt.Fprintf(w, ", by profile %s (%s)", r.Profile, r.Reason)
 	}
 	fmt.Fprintln(w)
+	if len(r.Answers) == 0 && r.Why != "" {
+		fmt.Fprint(w, "no records")
+		printIfSet(w, " (negative TTL %s)", nonZero(int(r.TTL)))
+		fmt.Fprintf(w, ", because %s\n", r.Why)
+	}
 	for _, rr := range r.Answers {
 		fmt.Fprintf(w, "%s %d IN %s %s\n", rr.Name, rr.TTL, rr.Type, rr.Data)
 	}

@@ -213,10 +213,16 @@ func allIsWell(problems []api.Problem) string {
 	switch {
 	case has(catalogue.DrillRunning):
 		return "all is well, but a drill is running:"
+	case has(catalogue.PlaybookRunning):
+		return "all is well, but a playbook is running:"
 	case has(catalogue.SwitchedOff):
 		return "all is well, but some items are disabled:"
 	case has(catalogue.PartlyDrained):
 		return "all is well, but some items are partly drained:"
+	case has(catalogue.InMaintenance):
+		return "all is well, but a service is in maintenance:"
+	case has(catalogue.BreakerOpen), has(catalogue.VerdictForced), has(catalogue.SteeringStopped):
+		return "all is well, but some overrides are set:"
 	}
 	return "all is well"
 }

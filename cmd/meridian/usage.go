@@ -25,8 +25,9 @@ func validateArgs(cmd *cobra.Command) {
 		if err := unknownCommand(cmd, args); err != nil || accepts == nil {
 			return err
 		}
+		accepted := accepts(cmd, args) == nil // first, because it can make a flag optional
 		err := missingFlag(cmd)
-		if accepts(cmd, args) != nil {
+		if !accepted {
 			switch n := len(args); {
 			case n > 0 && accepts(cmd, args[:n-1]) == nil:
 				err = fmt.Errorf("unexpected argument %q", args[n-1])

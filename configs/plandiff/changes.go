@@ -54,6 +54,7 @@ func OtherChanges(b, next *configs.Bundle) []string {
 		{"nodeKeys", "node key"},
 		{"safety", "safety"},
 		{"drills", "drill"},
+		{"playbooks", "playbook"},
 		{"autoscale", "autoscale setting"},
 		{"notifications", "notification"},
 	})

@@ -85,3 +85,8 @@ access:
       audience: prod
       rules: [{claims: {sub: [pay]}, role: admin, profiles: [pay], allowedAddresses: [10.1.0.0/16]}]
 services: [{name: short, backends: [{region: West US, url: "http://192.0.2.7"}]}]
+playbooks:
+  - name: leave
+    from: West US
+    steps: &steps [{move: [short]}, {approve: Ready?}, {call: {url: "https://ops.test/promote", timeout: 5s}}]
+    back: *steps

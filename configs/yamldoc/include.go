@@ -12,7 +12,7 @@ import (
 func IncludableLists() []string {
 	return []string{
 		"services", "profiles", "hostnames", "backends", "apis", "namedValues", "fragments", "products",
-		"listeners", "clientCertificates", "drills", "notifications",
+		"listeners", "clientCertificates", "drills", "playbooks", "notifications",
 	}
 }
 

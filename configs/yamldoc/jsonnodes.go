@@ -2,7 +2,7 @@ package yamldoc
 
 import (
 	"bytes"
-	"encoding/json"
+	"encoding/json/jsontext"
 	"strings"
 	"unicode/utf8"
 
@@ -94,51 +94,6 @@ func (s *jsonScanner) text() string {
 	if !escaped {
 		return string(quoted[1:end])
 	}
-	if text, ok := unescapeSimple(quoted[1:end]); ok {
-		return text
-	}
-	var text string
-	_ = json.Unmarshal(quoted, &text) // it is valid
-	return text
-}
-
-// simpleEscapes are the escapes of JSON other than \u. The records of a large zone are a string of several
-// megabytes, for which the two functions below are much faster than package json.
-const simpleEscapes = `"\/bfnrt`
-
-// isSimpleString reports whether text is a valid JSON string with only simple escapes.
-func isSimpleString(text string) bool {
-	if !strings.HasPrefix(text, `"`) {
-		return false
-	}
-	for i := 1; i < len(text) && text[i] >= ' '; i++ {
-		if text[i] == '"' {
-			return i == len(text)-1
-		}
-		if text[i] == '\\' {
-			if i++; i == len(text) || strings.IndexByte(simpleEscapes, text[i]) < 0 {
-				break
-			}
-		}
-	}
-	return false
-}
-
-// unescapeSimple decodes the content of a valid JSON string, if it has only simple escapes.
-func unescapeSimple(text []byte) (string, bool) {
-	var out strings.Builder
-	out.Grow(len(text))
-	for {
-		before, after, found := bytes.Cut(text, []byte(`\`))
-		out.Write(before)
-		if !found {
-			return out.String(), true
-		}
-		i := strings.IndexByte(simpleEscapes, after[0])
-		if i < 0 {
-			return "", false
-		}
-		out.WriteByte("\"\\/\b\f\n\r\t"[i])
-		text = after[1:]
-	}
+	text, _ := jsontext.AppendUnquote(nil, quoted) // the only error is a lone surrogate, which becomes U+FFFD
+	return string(text)
 }

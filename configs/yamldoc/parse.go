@@ -19,7 +19,7 @@ import (
 
 // Limits of a document, checked before anything is built from it.
 const (
-	MaxSize      = 8 << 20   // bytes
+	MaxSize      = 11 << 20  // bytes
 	maxDepth     = 24        // levels of nesting
 	MaxTokens    = 1_200_000 // line breaks, commas and opening brackets, which bound the number of values
 	maxAliased   = 50_000    // total number of values that aliases expand to

@@ -131,7 +131,7 @@ func indentPart(text, lead string, depth int) (indented []byte, valid bool) {
 	// The indentation of deep nesting, which is an error anyway, would take quadratic space.
 	if _, levels := measureValue(text); levels == 0 || levels > maxDepth {
 		indented = append([]byte(lead), text...)
-		return indented, isSimpleString(text) || json.Valid(indented[len(lead):])
+		return indented, json.Valid(indented[len(lead):])
 	}
 	out := bytes.NewBufferString(lead)
 	err := json.Indent(out, []byte(text), strings.Repeat("  ", depth), "  ")

@@ -17,6 +17,7 @@ type Zone struct {
 	// Profiles maps absolute names at or below Origin to the profiles answered
 	// there.
 	Profiles map[dnswire.Name]routing.ProfileID
+	Direct   DirectNames // further names, unless they are in Profiles or Records
 	Serial   uint32      // of the SOA record; also what ZONEVERSION shows
 	SOA      dnswire.SOA // zero fields: hostmaster below Origin, and our default timers
 	// Signed is set if the plan enables DNSSEC. Answers depend only on dnsserver.Content.ZoneKeys.

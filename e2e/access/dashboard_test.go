@@ -145,6 +145,11 @@ func (s *browserTab) shows(t *testing.T, part, text string) {
 // waitFor waits until a JavaScript expression is true.
 func (s *browserTab) waitFor(t *testing.T, expression string) {
 	t.Helper()
+	defer func(failed bool) {
+		if t.Failed() && !failed {
+			t.Log("while waiting for:", expression)
+		}
+	}(t.Failed())
 	s.do(t, chromedp.Poll[chromedp.Void](expression,
 		chromedp.WithPollingInterval(50*time.Millisecond), chromedp.WithPollingTimeout(0)))
 }
@@ -178,7 +183,7 @@ func (s *browserTab) press(t *testing.T, name string) {
 // confirmAfterForecast waits for the forecast in the open dialog, and then confirms it.
 func (s *browserTab) confirmAfterForecast(t *testing.T, reason string) {
 	t.Helper()
-	s.shows(t, "#confirm .preview", "Checks and DNS changes")
+	s.shows(t, "#confirm .preview", "Clients after")
 	s.checkNotClipped(t, "preview")
 	s.confirm(t, reason)
 }
@@ -186,7 +191,7 @@ func (s *browserTab) confirmAfterForecast(t *testing.T, reason string) {
 // confirm submits the open dialog, waits until all nodes have applied the change, and closes it.
 func (s *browserTab) confirm(t *testing.T, reason string) {
 	t.Helper()
-	s.do(t, retryIfStale(chromedp.SendKeys(chromedp.CSS("#reason"), reason+"\r")))
+	s.submit(t, reason)
 	s.shows(t, "#confirm", "Applied on 3 of 3 nodes")
 	s.press(t, "Close")
 }
@@ -348,7 +353,7 @@ func (s *browserTab) checkLossDrill(t *testing.T) {
 	s.open(t, "drills")
 	s.press(t, "Start a drill")
 	s.shows(t, "#confirm .preview", "For locations without a unitCapacity")
-	s.do(t, chromedp.SetValue(chromedp.CSS("#drill-mode"), "loss"))
+	s.do(t, chromedp.SetValue(chromedp.CSS("#field-mode"), "loss"))
 	s.confirmAfterForecast(t, "rehearsal")
 	s.shows(t, "main", "ends in")
 	s.shows(t, "#summary", "1 drill running")
@@ -410,11 +415,11 @@ func (s *browserTab) checkLastRegion(t *testing.T, c *harness.Cluster) {
 	forceOthers("down")
 	s.open(t, "overview")
 	s.press(t, "Disable "+last.Display)
-	s.shows(t, "#confirm form [role=alert]", "No working endpoint would be left")
+	s.shows(t, "#confirm .result", "no working endpoint would be left")
 	s.do(t, retryIfStale(chromedp.SendKeys(chromedp.CSS("#reason"), "by mistake\r")))
-	s.waitFor(t, `document.activeElement.id === "last-region"`) // the browser points at the missing confirmation
+	s.waitFor(t, `document.activeElement.id === "accept-risk"`) // the browser points at the missing confirmation
 	harness.AwaitDisabled(t, harness.ConvergeTime, last.ID, false, c.Regions...)
-	s.click(t, `//input[@id="last-region"]`)
+	s.click(t, `//input[@id="accept-risk"]`)
 	s.confirm(t, ", and confirmed")
 	harness.AwaitDisabled(t, harness.ConvergeTime, last.ID, true, c.Regions...)
 	last.MustSetDisabled(t, last.ID, false)

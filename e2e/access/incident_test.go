@@ -162,11 +162,14 @@ func TestIncidentAmongManyServices(t *testing.T) {
 		_ = l.Close()
 	}
 	want := []string{
-		"Japan East is unreachable since", "in West Europe is down since", "s000 is down in West US 2 since",
+		"japaneast is unreachable since", "in westeurope is down since", "s000 is down in westus2 since",
 	}
 	c.checkCauses(t, want)
 	admin.open(t, "overview")
-	for _, text := range append(want, "200 services moved", "partly down") {
+	for _, text := range []string{
+		"Japan East is unreachable since", "in West Europe is down since", "s000 is down in West US 2 since",
+		"200 services moved", "partly down",
+	} {
 		admin.shows(t, "main", text)
 	}
 	admin.screenshots(t, "incident")
@@ -196,7 +199,7 @@ func (c *servicesCluster) checkCauses(t *testing.T, want []string) {
 	out, _ := hosttest.Attempt(t, "meridian", "status", "--server", c.Regions[0].Server()) // it exits 1
 	lines := strings.Split(strings.TrimSpace(out), "\n")
 	causes := slices.DeleteFunc(slices.Clone(lines), func(line string) bool {
-		return !strings.HasPrefix(line, "warning:") && !strings.HasPrefix(line, "critical: Japan East")
+		return !strings.HasPrefix(line, "warning:") && !strings.HasPrefix(line, "critical: japaneast")
 	})
 	if t.Log(out); len(lines) > 30 || !has(causes) {
 		t.Errorf("got %d lines of status, want at most 30, with the causes %q", len(lines), want)
@@ -224,8 +227,8 @@ func (s *browserTab) manageService(t *testing.T, c *servicesCluster, name string
 	s.confirm(t, "done")
 
 	s.press(t, "Start a drill")
-	s.do(t, chromedp.SetValue(chromedp.CSS("#drill-for"), "2s"),
-		chromedp.SetValue(chromedp.CSS("#drill-maxRecoverySeconds"), "10"))
+	s.do(t, chromedp.SetValue(chromedp.CSS("#field-for"), "2s"),
+		chromedp.SetValue(chromedp.CSS("#field-maxRecoverySeconds"), "10"))
 	s.screenshots(t, "drill-form")
 	s.confirm(t, "rehearsal")
 	s.waitFor(t, `document.querySelector("#s-drills-section .state.good")?.innerText === "met"`)

@@ -5,6 +5,7 @@ package access
 import (
 	"os"
 	"os/user"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -107,7 +108,8 @@ func (c *ssoCluster) downloadReport(t *testing.T, s *browserTab) {
 	s.arrives(t, "Markdown")
 	s.press(t, "Download the report as HTML")
 	hosttest.Eventually(t, harness.StartTime, "the downloaded report", func() (bool, string) {
-		report, _ := os.ReadFile(dir + "/meridian-report.html")
+		files, _ := filepath.Glob(dir + "/meridian-japaneast-*.html") // it is named after the drill
+		report, _ := os.ReadFile(strings.Join(files, ""))
 		return strings.Contains(string(report), alice), string(report)
 	})
 }
@@ -128,7 +130,7 @@ func (c *ssoCluster) workDuringOutage(t *testing.T, s *browserTab, laptop userCL
 		s.shows(t, "nav [aria-current]", "Cluster")
 		s.open(t, "overview")
 		s.press(t, "Disable westus2")
-		s.shows(t, "#confirm .preview", "Checks and DNS changes")
+		s.shows(t, "#confirm .preview", "Clients after")
 		s.do(t, retryIfStale(chromedp.SendKeys(chromedp.CSS("#reason"), "browser-"+when+"\r")))
 		s.shows(t, "#confirm", "2 of 3 nodes")
 		c.checkRecorded(t, c.eu, alice, "browser-"+when)

@@ -23,6 +23,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/e2e/harness"
+	"meridian/internal/testing/hosttest"
 )
 
 // foreignRequests has requests for the objects of shop or the cluster, as "METHOD path body".
@@ -53,6 +54,13 @@ POST /v1/drills {"location":"westus2","for":"1m"}
 GET /v1/drills/DRILL
 POST /v1/drills/DRILL/abort
 GET /v1/drills/DRILL/report
+POST /v1/drills {"playbook":"leave-us"}
+POST /v1/drills {"playbook":"leave-us","profile":"pay"}
+POST /v1/playbooks/leave-us/failover {"reason":"test"}
+GET /v1/drills/RUN
+GET /v1/drills/RUN/report
+POST /v1/drills/RUN/continue {"action":"approve"}
+POST /v1/drills/RUN/abort
 DELETE /v1/freeze
 POST /v1/freeze {"for":"1m","reason":"test"}
 POST /v1/health/shop%2Fdead/probe
@@ -130,6 +138,10 @@ POST /v1/tokens {"name":"new","role":"admin"}
 DELETE /v1/tokens/shop
 POST /v1/zone/check`
 
+const teamPlaybook = `
+playbooks: [{name: leave-us, from: westus2, steps: [{approve: Is shop ready}, {move: [pay]}]}]
+`
+
 // foreignResources returns requests that read, replace and delete a resource of each kind.
 func foreignResources() (lines string) {
 	for path, body := range map[string]string{
@@ -184,6 +196,7 @@ func exchangeAdmin(t *testing.T, req *http.Request) (status int, body string) {
 
 // TestEveryRouteWithAnotherTeamsToken calls all operations of the OpenAPI document with the
 // token of pay, a session and an identity token, while shop has objects, overrides, problems and a drill.
+// A playbook is waiting for approval. It is not the team's, although it moves only pay.
 func TestEveryRouteWithAnotherTeamsToken(t *testing.T) {
 	harness.Parallel(t)
 	for kind, caller := range map[string]string{"token": "token:team", "session": alice, "pipeline": pipeline} {
@@ -196,7 +209,7 @@ func TestEveryRouteWithAnotherTeamsToken(t *testing.T) {
 
 func checkEveryRoute(t *testing.T, caller string) {
 	issuer := startFakeIssuer(t)
-	c, token := startTeams(t, issuer.accessSection("pay"))
+	c, token := startTeams(t, issuer.accessSection("pay"), teamPlaybook)
 	r := c.Regions[1]
 	issuer.session(t, r, tokenClaims{"sub": "shop", "email": "shop@example.com"})
 	logoutStatus := http.StatusNotFound
@@ -220,6 +233,11 @@ func checkEveryRoute(t *testing.T, caller string) {
 	asRoot("PUT", "/v1/records/_acme-challenge.shop.gtm.test", `{"text":"t"}`)
 	asRoot("POST", "/v1/subscriptions", `{"name":"shop","scope":"/apis/shop"}`)
 	drill := r.StartDrill(t, api.DrillOrder{Location: "westeurope", For: "10m", Force: true, Profile: "shop"})
+	run := r.StartDrill(t, api.DrillOrder{Playbook: "leave-us", Force: true})
+	hosttest.Eventually(t, harness.StartTime, "a step that waits", func() (bool, string) {
+		d, err := r.API.Drill(t.Context(), run)
+		return err == nil && d.Playbook.State == api.RunWaiting, fmt.Sprint(d.Playbook, err)
+	})
 	var change api.Change
 	if err := json.Unmarshal([]byte(asRoot("POST", "/v1/breakers/shop-app/trip", `{"for":"1h","reason":"test"}`)), &change); err != nil {
 		t.Fatal(err)
@@ -269,7 +287,7 @@ func checkEveryRoute(t *testing.T, caller string) {
 	refused := func(status int, body string) bool {
 		return status == http.StatusForbidden && strings.Contains(body, "is limited to pay")
 	}
-	fill := strings.NewReplacer("NOW", time.Now().UTC().Format(time.RFC3339Nano), "CHANGE", url.PathEscape(change.ID), "DRILL", drill, "PLAN", fmt.Sprintf(`{"document":%q}`, c.Service()))
+	fill := strings.NewReplacer("NOW", time.Now().UTC().Format(time.RFC3339Nano), "CHANGE", url.PathEscape(change.ID), "DRILL", drill, "RUN", run, "PLAN", fmt.Sprintf(`{"document":%q}`, c.Service()))
 	for line := range strings.SplitSeq(fill.Replace(foreignRequests+foreignResources()), "\n") {
 		f := append(strings.SplitN(line, " ", 3), "")
 		if status, body := call(f[0], f[1], f[2]); !refused(status, body) {
@@ -305,6 +323,9 @@ func checkEveryRoute(t *testing.T, caller string) {
 				clean := status == http.StatusOK && (!strings.Contains(body, "shop") || path == "/openapi.json") // its examples use that name
 				if access == "denied" && !refused(status, body) || access != "denied" && !clean {
 					t.Errorf("GET %s is %s, but got %d %s", path, access, status, body)
+				}
+				if strings.Contains(body, run) || path == "/v1/drills" && strings.Contains(body, "leave-us") {
+					t.Errorf("GET %s shows the playbook: %s", path, body)
 				}
 				if access == "filtered" && asRoot(method, path, "") == body {
 					t.Errorf("GET %s returns the same as for an unrestricted token", path)

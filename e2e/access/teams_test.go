@@ -104,7 +104,15 @@ func TestTeamWorksAtAnyNode(t *testing.T) {
 	team.Can("steering resume pay", "")
 	team.Can("drill start westus2 --profile pay --for 5m", "")
 	team.Can("status", "drill is running")
+	r.Command(t, "freeze", "--for", "5m", "--reason", "a problem of shop")
+	team.Can("steering stop pay", "")
 	team.Can("drill abort", "")
+	team.Can("drill report", "steering of profile pay was stopped")
+	if got := r.Command(t, "drill", "report"); !strings.Contains(got, "a problem of shop") {
+		t.Errorf("got\n%s\nwant the freeze in an operator's report", got)
+	}
+	team.Can("steering resume pay", "")
+	r.Command(t, "freeze", "--off")
 	team.Can("drill report", "pay")
 	team.Can("drill report --format json", "pay")
 	team.Can("events", "drill_started")

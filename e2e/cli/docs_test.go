@@ -103,6 +103,29 @@ func TestDocumentedCommands(t *testing.T) {
 	}
 }
 
+// TestDocumentedPlaybook checks the example of docs/operate/playbooks.md, with the services that it names.
+func TestDocumentedPlaybook(t *testing.T) {
+	harness.Parallel(t)
+	_, rest, _ := strings.Cut(hosttest.Read(t, filepath.Join(harness.Root, "docs/operate/playbooks.md")), "```yaml\n")
+	example, _, _ := strings.Cut(rest, "```")
+	const endpoints = "endpoints: [{name: us, location: us-east-1}, {name: eu, location: eu-west-1}]"
+	dir := hosttest.Folder(t)
+	hosttest.Write(t, dir, "service.yaml", example+fmt.Sprintf(`
+name: search
+zone: gtm.test
+nameServers: [{name: ns1.gtm.test, addresses: [192.0.2.1]}, {name: ns2.gtm.test, addresses: [198.51.100.1]}]
+locations: [{name: us-east-1}, {name: eu-west-1}]
+profiles:
+  - {name: images, trafficRoutingMethod: Weighted, %[1]s}
+  - {name: orders, trafficRoutingMethod: Priority, singleActive: true, %[1]s}
+`, endpoints))
+	out, errs, code := checkIn(t, dir, "service.yaml")
+	known := strings.Count(errs, "secrets can only be looked up on a running node")
+	if code != 0 || strings.Count(errs, ": warning: playbooks") != known {
+		t.Errorf("exit %d\n%s%s\nwant exit 0, and no other warning about the playbook", code, out, errs)
+	}
+}
+
 // TestDocumentedTour runs every block marked "sh demo" while a demo is up, in a
 // namespace, where its usual ports are free.
 func TestDocumentedTour(t *testing.T) {

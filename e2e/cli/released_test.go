@@ -19,13 +19,21 @@ import (
 // firstWithBackup is the first release whose archive has a backup and a Terraform state.
 const firstWithBackup = "0.4.0"
 
+// shortOfTime is the release whose stored removal of a location completes after only three more minutes.
+const shortOfTime = "0.5.0"
+
+// TestReleasedAlone runs while no other test does, because its check can take longer than that on a busy machine.
+func TestReleasedAlone(t *testing.T) { runReleasedCheck(t, "open.sh", shortOfTime) }
+
 // TestReleased checks that the stored data of each release in e2e/released opens, and that its backup restores.
 // The commands, flags, routes, keys, metrics and chart values of the latest release must still exist.
 func TestReleased(t *testing.T) {
 	harness.Parallel(t)
 	versions := releasedVersions(t)
 	for _, version := range versions {
-		runReleasedCheck(t, "open.sh", version)
+		if version != shortOfTime {
+			runReleasedCheck(t, "open.sh", version)
+		}
 	}
 	for _, version := range versions[slices.Index(versions, firstWithBackup):] {
 		runReleasedCheck(t, "restore.sh", version)

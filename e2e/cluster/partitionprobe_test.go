@@ -131,7 +131,7 @@ func TestObservers(t *testing.T) {
 		cut(1)
 		cut(2)
 		hosttest.Eventually(t, harness.StartTime, "dissent showing at n5", func() (bool, string) {
-			m, err := c.Regions[4].API.Matrix(t.Context(), "path_broken", 0)
+			m, err := c.Regions[4].API.Matrix(t.Context(), "path_broken")
 			return err == nil && len(m.Targets) == 1 && m.Targets[0].ID == "shop/r1", fmt.Sprintf("%v %+v", err, m.Targets)
 		})
 		harness.Pause(t, 5*time.Second)

@@ -28,6 +28,9 @@ func (c *cluster) addServices(t *testing.T, dir string) {
 		c.others = append(c.others, other)
 		var endpoints, members []string
 		for _, r := range c.regions {
+			if c.witness && r == c.regions[2] {
+				continue
+			}
 			own, target := *r, ""
 			own.backend = netip.AddrPortFrom(r.backend.Addr(), port)
 			other.regions = append(other.regions, &own)

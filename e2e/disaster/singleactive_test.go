@@ -54,7 +54,7 @@ func activeRows() []activeRow {
 	}
 	pair := setup{name: "single-active-pair", nodes: []int{2, 1}, singleActive: true, witness: true}
 	unwitnessed := setup{name: "single-active-no-witness", nodes: []int{1, 1}, singleActive: true}
-	return append(databaseRows(), []activeRow{
+	return slices.Concat(databaseRows(), playbookRows(), []activeRow{
 		{row{setup: witnessed, name: "failback"}, func(t *testing.T, tr *activeTrial) {
 			repair := applicationKilled().inject(t, tr.cluster, tr.regions[0])
 			tr.awaitActive(t, 1, 20*time.Second)
@@ -103,7 +103,7 @@ func activeRows() []activeRow {
 			tr.awaitActive(t, 0, 5*time.Second)
 			tr.wantNoFailures(t, tr.endedRequests(t, start))
 		}, []int{0, 1, 0}},
-	}...)
+	})
 }
 
 // activateWithoutWitness loses the active one of two regions. The standby must wait for the command that status
@@ -379,5 +379,8 @@ func (c *cluster) prepareSingleActive(t *testing.T, dir string) {
 	setTTL(t, dir, 3)
 	if c.database == promotedByPatroni {
 		c.addPrimaryChecks(t, dir)
+	}
+	if c.services {
+		hosttest.Write(t, dir, "service.yaml", hosttest.Read(t, dir+"/service.yaml")+leaveUS)
 	}
 }

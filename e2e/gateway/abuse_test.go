@@ -147,9 +147,9 @@ func (f *flood) abuse(address string, window time.Duration) (closed int, sent in
 
 // TestHTTP2Floods runs known HTTP/2 floods beside 100 normal requests a second, which must be
 // served. The gateway must close each flooding connection, and may use at most 20 % of a core and
-// one connection's memory budget on it.
+// one connection's memory budget on it. The test runs alone, because the same work takes more CPU
+// time on a busy machine.
 func TestHTTP2Floods(t *testing.T) {
-	harness.Parallel(t)
 	backend := startOrigin(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case "/slow":

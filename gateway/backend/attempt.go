@@ -88,8 +88,10 @@ func (x *callState) attempt(e *endpoint, m *member, p breaker.Permit, now time.T
 // send tries e's addresses until one accepts a connection, and returns the result of
 // the request on that connection.
 func (x *callState) send(e *endpoint, out *outboundRequest, result *Attempt, now time.Time) (*http.Response, error) {
-	if err := e.simulatedFailure(); err != nil {
-		return nil, err
+	if x.record == nil || !x.record.Direct { // a drill does not affect tests
+		if err := e.simulatedFailure(); err != nil {
+			return nil, err
+		}
 	}
 	e = e.withCertificate(x.call.ClientCertificate)
 	list, err := e.origin.addresses(x.req.Context(), now)

@@ -19,8 +19,10 @@ type AttemptCounts struct {
 
 func (c *counters) total() AttemptCounts {
 	n := AttemptCounts{Abandoned: c.abandoned.Load()}
-	for _, o := range [...]outcome{outcome5xx, outcomeConnectFailed, outcomeTimeout, outcomeInterrupted} {
-		n.Errors += c.attempts[o].Load()
+	for o := range numOutcomes {
+		if o.isError() {
+			n.Errors += c.attempts[o].Load()
+		}
 	}
 	n.Attempts = c.totalAttempts()
 	return n

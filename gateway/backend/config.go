@@ -40,7 +40,7 @@ type Backend struct {
 	Resolve       string   // "", "dns" or "kubernetes"; see Names and Service
 	Service       Service  // if set, traffic goes to its pods and the URL's host is not resolved
 	Timeouts      Timeouts
-	HTTPVersion   string // "1", "2" or "2or1"; the default is "1" for http and "2or1" for https
+	HTTPVersion   string // "1", "2" or "2or1"; see chooseVersion for the default
 	ProxyProtocol uint8  // PROXY protocol version that passes the client's address to a TCP or UDP backend; 0 disables it
 	EmptyKeeps    bool   // keep the last known addresses when a lookup returns none
 

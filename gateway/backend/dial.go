@@ -14,7 +14,7 @@ import (
 	"net/url"
 	"time"
 
-	"meridian/gateway/wire/h1"
+	"meridian/internal/network/rawio"
 	"meridian/internal/network/tcp"
 )
 
@@ -53,6 +53,13 @@ func (d *dialer) dial(ctx context.Context) (net.Conn, error) {
 		d.origin.refresh(now) // older connections to the address may still work
 	}
 	return nil, &ConnectError{Addr: d.address.addr, Err: err}
+}
+
+// connectOptional is like dial, for a connection that the backend is free to refuse.
+func (d *dialer) connectOptional(ctx context.Context) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, d.origin.config.timeouts.Connect)
+	defer cancel()
+	return d.connect(ctx)
 }
 
 func (d *dialer) connect(ctx context.Context) (net.Conn, error) {
@@ -101,7 +108,7 @@ func (d *dialer) prepare(ctx context.Context, c net.Conn) (net.Conn, error) {
 		}
 	}
 	if d.origin.config.kind == Requests {
-		c = h1.TLSSocket(c)
+		c = rawio.ForTLS(c)
 	}
 	t := tls.Client(c, d.tls)
 	if err := t.HandshakeContext(ctx); err != nil {

@@ -24,7 +24,7 @@ type OpenError struct {
 // Skip describes a backend that was skipped.
 type Skip struct {
 	Member string
-	Why    string        // one of open, halfOpen, forcedOpen, disabled, WhyOutside, WhyStandby and WhyLost
+	Why    string        // one of open, halfOpen, forcedOpen, disabled, WhyOutside, WhyStandby, WhyRemote and WhyLost
 	Wait   time.Duration // time until it may be available; breaker.Never if indefinitely
 }
 

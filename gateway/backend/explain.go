@@ -33,13 +33,15 @@ type MemberExplanation struct {
 	Backend  string
 	Priority int
 	Weight   int
-	Rank     int    // proximity rank of its region, if PreferRegion is set
-	Why      string // one of chosen, next, standby, outlier, probesFail, noReadyPods, locationDisabled, locationLost, outsideBoundary, standbyLocation, refused, open, halfOpen, forcedOpen and disabled
-	Refused  string // why a connection would fail: it has no pods or no allowed address, or its location is lost
-	Outlier  string // the evidence, if it is clearly worse than the others of its group
-	NoPods   bool   // it is a Service without any pod to connect to
-	Wait     time.Duration
-	Status   Status
+	Rank     int // proximity rank of its region, if PreferRegion is set
+	// Why is one of chosen, next, standby, outlier, probesFail, noReadyPods, locationDisabled, locationLost,
+	// outsideBoundary, standbyLocation, otherLocation, refused, open, halfOpen, forcedOpen and disabled.
+	Why     string
+	Refused string // why a connection would fail: it has no pods or no allowed address, or its location is lost
+	Outlier string // the evidence, if it is clearly worse than the others of its group
+	NoPods  bool   // it is a Service without any pod to connect to
+	Wait    time.Duration
+	Status  Status
 }
 
 // ExplainRequest describes the choice that the target would make at now for the request r from

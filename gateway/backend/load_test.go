@@ -183,13 +183,11 @@ meridian_backend_breaker_transitions_total{backend="a",from="closed",to="open"} 
 # TYPE meridian_backend_refused_requests_total counter
 meridian_backend_refused_requests_total{backend="@url"} 0
 meridian_backend_refused_requests_total{backend="a"} 2
-meridian_backend_refused_requests_total{backend="b"} 0
 meridian_backend_refused_requests_total{backend="p"} 0
 # HELP meridian_backend_requests_total Number of requests to a backend or pool. Requests to other URLs have the label @url.
 # TYPE meridian_backend_requests_total counter
 meridian_backend_requests_total{backend="@url"} 0
 meridian_backend_requests_total{backend="a"} 2
-meridian_backend_requests_total{backend="b"} 0
 meridian_backend_requests_total{backend="p"} 3
 `
 	if err := testutil.GatherAndCompare(r, strings.NewReader(want),
@@ -206,6 +204,23 @@ meridian_backend_requests_total{backend="p"} 3
 	}
 	if _, err := backend.New(o); err == nil {
 		t.Error("a second registration: got no error")
+	}
+}
+
+func TestUnusedBackendsHaveFewSeries(t *testing.T) {
+	series := func(names ...string) int {
+		r, f := prometheus.NewPedanticRegistry(), newFarm(t, nil, names...)
+		o := f.options()
+		o.Registerer = r
+		build(t, start(t, o), f.config)
+		n, err := testutil.GatherAndCount(r)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return n
+	}
+	if got := series("a", "b") - series("a"); got > 3 {
+		t.Errorf("got %d series for a backend without requests, want at most 3", got)
 	}
 }
 

@@ -35,6 +35,10 @@ func (o outcome) String() string {
 	return [numOutcomes]string{"1xx", "2xx", "3xx", "4xx", "5xx", "connect", "timeout", "broken", "cancelled", "local", "connected"}[o]
 }
 
+func (o outcome) isError() bool {
+	return o == outcome5xx || o == outcomeConnectFailed || o == outcomeTimeout || o == outcomeInterrupted
+}
+
 func outcomeOf(o breaker.Outcome, err error) outcome {
 	switch {
 	case o.Status > 0:
@@ -105,7 +109,7 @@ func newCollector(b *Backends) *collector {
 		retries:     prometheus.NewDesc("meridian_backend_retries_total", "Number of built-in retries, excluding retries made by policies.", name, nil),
 		denied:      prometheus.NewDesc("meridian_backend_denied_retries_total", "Number of retries denied by the retry budget.", name, nil),
 		inFlight:    prometheus.NewDesc("meridian_backend_in_flight_requests", "Number of in-flight attempts. An attempt ends when its response has been read.", name, nil),
-		state:       prometheus.NewDesc("meridian_backend_breaker_state", "State of the circuit breaker: 1 for the current state and 0 for the others.", []string{"backend", "state"}, nil),
+		state:       prometheus.NewDesc("meridian_backend_breaker_state", "State of the circuit breaker: 1 for the current state. Of the others, only closed is exported, as 0.", []string{"backend", "state"}, nil),
 		transitions: prometheus.NewDesc("meridian_backend_breaker_transitions_total", "Number of circuit breaker state transitions.", []string{"backend", "from", "to"}, nil),
 		ejections:   prometheus.NewDesc("meridian_backend_ejections_total", "Number of times that an address was ejected after a connection failure.", name, nil),
 		ejected:     prometheus.NewDesc("meridian_backend_ejected_addresses", "Number of addresses that are currently ejected.", name, nil),
@@ -159,9 +163,12 @@ func boolGauge(out chan<- prometheus.Metric, d *prometheus.Desc, set bool, label
 	gauge(out, d, n, labels...)
 }
 
-// collectTarget exports the metrics that backends, pools and URLs all have.
+// collectTarget exports the metrics that backends, pools and URLs all have, once they have been used. The
+// series of adhocLabel always exist, so that queries and dashboards can find each metric.
 func (c *collector) collectTarget(out chan<- prometheus.Metric, name string, n *counters) {
-	name = strings.ToLower(name)
+	if name = strings.ToLower(name); n.requests.Load() == 0 && name != adhocLabel {
+		return
+	}
 	counter(out, c.requests, n.requests.Load(), name)
 	counter(out, c.refused, n.refused.Load(), name)
 	counter(out, c.retries, n.retries.Load(), name)
@@ -170,11 +177,18 @@ func (c *collector) collectTarget(out chan<- prometheus.Metric, name string, n *
 
 // collectAttempts exports the metrics that backends and URLs have, but pools do not.
 func (c *collector) collectAttempts(out chan<- prometheus.Metric, name string, n *counters) {
+	inFlight := n.inFlight.Load()
+	if inFlight == 0 && n.totalAttempts() == 0 && name != adhocLabel {
+		return
+	}
 	for o := range numOutcomes {
-		counter(out, c.attempts, n.attempts[o].Load(), name, o.String())
+		// increase() would miss the first errors if their series began with them.
+		if count := n.attempts[o].Load(); count > 0 || o.isError() || name == adhocLabel {
+			counter(out, c.attempts, count, name, o.String())
+		}
 	}
 	counter(out, c.abandoned, n.abandoned.Load(), name)
-	gauge(out, c.inFlight, float64(n.inFlight.Load()), name)
+	gauge(out, c.inFlight, float64(inFlight), name)
 	counter(out, c.ejections, n.ejections.Load(), name)
 }
 
@@ -182,8 +196,9 @@ func (c *collector) collectBackend(out chan<- prometheus.Metric, e *endpoint) {
 	name := strings.ToLower(e.name)
 	c.collectAttempts(out, name, e.counts)
 	s := e.status(time.Now())
-	for _, state := range []breaker.State{breaker.Closed, breaker.Open, breaker.HalfOpen, breaker.ForcedOpen, breaker.ForcedClosed} {
-		boolGauge(out, c.state, state == s.Breaker.State, name, state.String())
+	boolGauge(out, c.state, s.Breaker.State == breaker.Closed, name, breaker.Closed.String())
+	if s.Breaker.State != breaker.Closed {
+		gauge(out, c.state, 1, name, s.Breaker.State.String())
 	}
 	e.counts.mu.Lock()
 	transitions := maps.Clone(e.counts.transitions)

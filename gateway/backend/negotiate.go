@@ -13,6 +13,7 @@ import (
 // uses package h1 for HTTP/1.1, because http.Transport ignores Keep-Alive headers.
 type negotiatingTransport struct {
 	dial         func(ctx context.Context) (net.Conn, error) // offers both versions
+	tryHTTP1     func(ctx context.Context) (net.Conn, error) // nil unless HTTP/1.1 is preferred
 	http1, http2 http.RoundTripper
 	chosen       atomic.Pointer[http.RoundTripper] // points to http1 or http2; nil while the version is unknown
 }
@@ -22,11 +23,11 @@ type negotiatingTransport struct {
 type dialedKey struct{}
 
 func newNegotiatingTransport(o TransportOptions) *negotiatingTransport {
-	t := &negotiatingTransport{dial: o.Dial}
+	t := &negotiatingTransport{dial: o.Dial, tryHTTP1: o.TryHTTP1}
 	first, second := o, o
 	first.Dial = preferDialed(func(ctx context.Context) (net.Conn, error) {
 		c, err := o.DialHTTP1(ctx)
-		if err != nil {
+		if err != nil && ctx.Err() == nil {
 			t.chosen.Store(nil) // the backend may have been replaced by one that requires HTTP/2
 		}
 		return c, err
@@ -72,7 +73,7 @@ func (t *negotiatingTransport) Send(r *http.Request, maxResends int) (*http.Resp
 // negotiate opens a connection, and hands it and the request to the transport for the
 // version that the backend selected.
 func (t *negotiatingTransport) negotiate(r *http.Request, maxResends int) (*http.Response, int, error) {
-	c, err := t.dial(r.Context())
+	c, err := t.dialPreferred(r.Context())
 	if err != nil {
 		if r.Body != nil {
 			_ = r.Body.Close()
@@ -80,7 +81,7 @@ func (t *negotiatingTransport) negotiate(r *http.Request, maxResends int) (*http
 		return nil, 0, err
 	}
 	chosen := &t.http1
-	if secure, ok := c.(*tls.Conn); ok && secure.ConnectionState().NegotiatedProtocol == "h2" {
+	if protocolOf(c) == "h2" {
 		chosen = &t.http2
 	}
 	t.chosen.Store(chosen)
@@ -94,6 +95,35 @@ func (t *negotiatingTransport) negotiate(r *http.Request, maxResends int) (*http
 		}
 	}()
 	return sendWithin(*chosen, r.WithContext(context.WithValue(r.Context(), dialedKey{}, dialed)), maxResends)
+}
+
+// dialPreferred opens a connection with the preferred version. The server chooses among the versions that
+// it is offered, so only a second connection shows whether one that chose HTTP/2 also speaks HTTP/1.1.
+func (t *negotiatingTransport) dialPreferred(ctx context.Context) (net.Conn, error) {
+	c, err := t.dial(ctx)
+	if err != nil || t.tryHTTP1 == nil || protocolOf(c) != "h2" {
+		return c, err
+	}
+	other, err := t.tryHTTP1(ctx)
+	switch {
+	case err == nil && protocolOf(other) == "http/1.1":
+		_ = c.Close()
+		return other, nil
+	case err == nil:
+		_ = other.Close()
+	case ctx.Err() != nil: // the version is still unknown
+		_ = c.Close()
+		return nil, &ConnectError{Err: err}
+	}
+	return c, nil
+}
+
+// protocolOf returns the result of ALPN, or "".
+func protocolOf(c net.Conn) string {
+	if secure, ok := c.(*tls.Conn); ok {
+		return secure.ConnectionState().NegotiatedProtocol
+	}
+	return ""
 }
 
 // CloseIdleConnections closes the idle connections of both versions.

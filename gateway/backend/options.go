@@ -98,6 +98,9 @@ type TransportOptions struct {
 	// DialHTTP1 is like Dial, but offers only HTTP/1.1 in the TLS handshake. It is set if
 	// the version is negotiated.
 	DialHTTP1 func(ctx context.Context) (net.Conn, error)
+	// TryHTTP1 is like DialHTTP1, but a failure does not count against the address. It is set if
+	// HTTP/1.1 is preferred.
+	TryHTTP1 func(ctx context.Context) (net.Conn, error)
 }
 
 // Transition is a state change of a backend's circuit breaker.

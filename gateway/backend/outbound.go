@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 
 	"meridian/gateway/record"
+	"meridian/gateway/tunnel"
+	"meridian/internal/network/rawio"
 )
 
 // outboundRequest holds the outgoing request of one attempt, its URL and the wrapper of
@@ -79,6 +81,9 @@ type responseBody struct {
 	once   sync.Once
 }
 
+// Buffered returns a number of bytes that can be read without blocking.
+func (d *responseBody) Buffered() int { return rawio.Buffered(d.ReadCloser) }
+
 // Close implements io.Closer.
 func (d *responseBody) Close() error {
 	err := d.ReadCloser.Close()
@@ -100,6 +105,9 @@ type upgradedBody struct {
 	io.Writer
 	*attachment
 }
+
+// CloseWrite half-closes the connection.
+func (b upgradedBody) CloseWrite() error { return tunnel.CloseWrite(b.Writer) }
 
 const maxReplayBytes = 64 << 10 // largest request body that is buffered for retries, in bytes
 
@@ -152,6 +160,9 @@ func (s *requestBody) newReader() (*bodyReader, error) {
 	}
 	return &bodyReader{source: s, body: body}, nil
 }
+
+// Buffered returns a number of bytes that can be read without blocking.
+func (u *bodyReader) Buffered() int { return rawio.Buffered(u.body) }
 
 // Read implements io.Reader.
 func (u *bodyReader) Read(p []byte) (int, error) {

@@ -19,6 +19,7 @@ import (
 	"meridian/gateway/backend"
 	"meridian/gateway/disposition"
 	"meridian/gateway/peerlink"
+	"meridian/gateway/wire/h1"
 )
 
 // loginServer is a backend that authenticates connections, as NTLM does. The token
@@ -109,7 +110,7 @@ type fixedRoute gateway.Route
 
 func (r fixedRoute) Arrive(string, netip.Addr) gateway.Route { return gateway.Route(r) }
 
-type peers map[string]*http.Transport
+type peers map[string]*h1.Transport
 
 func (p peers) RelayTransport(node string) http.RoundTripper { return p[node] }
 

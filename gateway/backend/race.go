@@ -5,29 +5,32 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"meridian/internal/await"
 )
 
 // race is the context of a first attempt. It starts a second one if that stalls, and ends if the second wins.
-// A transport that waits for long has to call Done, so prompt responses need neither a timer nor a channel.
 type race struct {
 	context.Context //nolint:containedctx // the parent
 	first           firstAttempt
-	waiting         atomic.Pointer[raceWait] // nil until Done is called
+	cancelable      atomic.Pointer[cancelableContext] // nil until it is needed
 
 	mu     sync.Mutex
+	timer  *time.Timer    // nil until a transport waits
+	hook   *await.Hook    // of the latest transport that has called Notify
 	second *secondAttempt // nil unless it has begun
 	over   bool           // the first attempt has ended
 	lost   atomic.Bool    // the second attempt has succeeded before that
 }
 
-type raceWait struct {
+type cancelableContext struct {
 	context.Context //nolint:containedctx // implements the race
-	timer           *time.Timer
+	cancel          func()
 }
 
 func (r *race) current() context.Context {
-	if w := r.waiting.Load(); w != nil {
-		return w.Context
+	if c := r.cancelable.Load(); c != nil {
+		return c.Context
 	}
 	return r.Context
 }
@@ -42,14 +45,41 @@ func (r *race) Value(key any) any { return r.current().Value(key) }
 func (r *race) Done() <-chan struct{} {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if !r.over && r.waiting.Load() == nil {
-		ctx, cancel := context.WithCancel(r.Context) // the parent ends with the request
-		r.waiting.Store(&raceWait{ctx, time.AfterFunc(r.first.repeater.StallAfter(), func() { r.stalled(cancel) })})
+	if !r.over {
+		r.startTimer()
+		r.makeCancelable()
 	}
 	return r.current().Done()
 }
 
-func (r *race) stalled(cancelFirst func()) {
+// Notify implements await.Notifier.
+func (r *race) Notify(h *await.Hook) {
+	h.Attach(r.Context)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.hook = h; r.lost.Load() {
+		h.Fire()
+	}
+	r.startTimer()
+}
+
+// startTimer starts waiting for a stall. The caller holds mu.
+func (r *race) startTimer() {
+	if r.timer == nil && !r.over {
+		r.timer = time.AfterFunc(r.first.repeater.StallAfter(), r.stalled)
+	}
+}
+
+// makeCancelable returns the function that cancels the first attempt. The caller holds mu.
+func (r *race) makeCancelable() (cancel func()) {
+	if r.cancelable.Load() == nil {
+		ctx, cancel := context.WithCancel(r.Context) // the parent ends with the request
+		r.cancelable.Store(&cancelableContext{ctx, cancel})
+	}
+	return r.cancelable.Load().cancel
+}
+
+func (r *race) stalled() {
 	r.mu.Lock()
 	if !r.over {
 		r.second = r.first.repeat(true)
@@ -61,11 +91,15 @@ func (r *race) stalled(cancelFirst func()) {
 	}
 	s.run()
 	r.mu.Lock()
-	won := !r.over && s.Response != nil
-	r.lost.Store(won)
-	r.mu.Unlock()
-	if won {
-		cancelFirst()
+	defer r.mu.Unlock()
+	if r.over || s.Response == nil {
+		return
+	}
+	r.lost.Store(true)
+	cancel := r.makeCancelable()
+	cancel()
+	if r.hook != nil {
+		r.hook.Fire()
 	}
 }
 
@@ -73,8 +107,8 @@ func (r *race) stalled(cancelFirst func()) {
 func (r *race) finish() *secondAttempt {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if w := r.waiting.Load(); w != nil {
-		w.timer.Stop()
+	if r.timer != nil {
+		r.timer.Stop()
 	}
 	r.over = true
 	return r.second

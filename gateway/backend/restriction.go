@@ -11,16 +11,17 @@ import (
 const (
 	WhyOutside = "outsideBoundary"
 	WhyStandby = "standbyLocation"
+	WhyRemote  = "otherLocation"
 	WhyLost    = whyLocationLost
 )
 
 // restricted holds the bit sets of the members that a record.Restriction affects. A target
 // that is not a pool has the bit 1.
 type restricted struct {
-	avoided          uint64
-	denied           uint64
-	foreign          uint64
-	outside, standby uint64 // the denied members that are not merely lost
+	avoided                  uint64
+	denied                   uint64
+	foreign                  uint64
+	outside, standby, remote uint64 // the denied members that are not merely lost
 }
 
 // restrict applies r, which may be nil, to the backends of the target.
@@ -52,6 +53,8 @@ func (s *restricted) add(r record.Restriction, e *endpoint, bit uint64) {
 		s.denied, s.outside = s.denied|bit, s.outside|bit
 	case record.Standby:
 		s.denied, s.standby = s.denied|bit, s.standby|bit
+	case record.Remote:
+		s.denied, s.remote = s.denied|bit, s.remote|bit
 	}
 }
 
@@ -62,6 +65,8 @@ func (s *restricted) whyDenied(bit uint64) string {
 		return WhyOutside
 	case s.standby&bit != 0:
 		return WhyStandby
+	case s.remote&bit != 0:
+		return WhyRemote
 	case s.denied&bit != 0:
 		return WhyLost
 	}

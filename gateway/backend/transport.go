@@ -20,13 +20,15 @@ const (
 	http1        httpVersion = iota
 	http2                    // HTTP/2 only
 	http2or1                 // negotiated with ALPN
+	http1or2                 // like http2or1, but HTTP/1.1 is preferred, because it needs less CPU
 	grpcHTTP2                // like http2, with connections of their own for gRPC calls
 	grpcHTTP2or1             // like http2or1, with connections of their own for gRPC calls
 	numVersions
 )
 
 // chooseVersion returns the HTTP version for one request. Upgrades always use HTTP/1.1.
-// A gRPC call uses HTTP/2 even without TLS, unless version 1 is configured.
+// A gRPC call uses HTTP/2 even without TLS, unless version 1 is configured. A request with a body, or one that
+// asks for trailers, prefers HTTP/2. Over HTTP/1.1, servers may drop trailers, and the rest of a body once they respond.
 func chooseVersion(r *http.Request, requested, configured string, secure, grpc bool) httpVersion {
 	switch version := cmp.Or(requested, configured); {
 	case version == "1" || len(r.Header["Upgrade"]) > 0:
@@ -37,8 +39,10 @@ func chooseVersion(r *http.Request, requested, configured string, secure, grpc b
 		return grpcHTTP2or1
 	case version == "2":
 		return http2
-	case secure:
+	case secure && (version != "" || r.ContentLength != 0 || len(r.Header["Te"]) > 0):
 		return http2or1
+	case secure:
+		return http1or2
 	}
 	return http1
 }
@@ -120,15 +124,18 @@ func (o *origin) newTransport(a *address, v httpVersion) http.RoundTripper {
 	switch {
 	case o.config.secure:
 		d.tls = o.config.tls.Clone()
-		d.tls.NextProtos = [numVersions][]string{{"http/1.1"}, {"h2"}, {"h2", "http/1.1"}}[v]
+		d.tls.NextProtos = [numVersions][]string{{"http/1.1"}, {"h2"}, {"h2", "http/1.1"}, {"h2", "http/1.1"}}[v]
 		if v == http2 {
 			d.requiredALPN = "h2"
 		}
-		if v == http2or1 {
+		if v == http2or1 || v == http1or2 {
 			plain := *d
 			plain.tls = d.tls.Clone()
 			plain.tls.NextProtos = []string{"http/1.1"}
 			options.DialHTTP1 = plain.dial
+			if v == http1or2 {
+				options.TryHTTP1 = plain.connectOptional
+			}
 		}
 	case o.config.absoluteForm() && v != http2: // the dialer reaches the proxy anyway, and net/http would use HTTP/1.1
 		options.Proxy = o.config.proxy

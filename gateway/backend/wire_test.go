@@ -117,13 +117,13 @@ func TestCredentials(t *testing.T) {
 }
 
 // secure runs an HTTPS server for example.com and 127.0.0.1, with HTTP/1.1 and, if h2
-// is set, HTTP/2.
-func secure(t testing.TB, h http.Handler, h2 bool) (*httptest.Server, []byte) {
+// is set, HTTP/2. By default, it confirms only its highest version with ALPN.
+func secure(t testing.TB, h http.Handler, h2 bool, protocols ...string) (*httptest.Server, []byte) {
 	t.Helper()
 	s := httptest.NewUnstartedServer(h)
 	s.EnableHTTP2 = h2
 	s.Config.ErrorLog = discard()
-	s.TLS = &tls.Config{MinVersion: tls.VersionTLS12}
+	s.TLS = &tls.Config{MinVersion: tls.VersionTLS12, NextProtos: protocols}
 	s.StartTLS()
 	t.Cleanup(s.Close)
 	return s, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.Certificate().Raw})
@@ -174,8 +174,23 @@ func TestTLS(t *testing.T) {
 	}
 }
 
+func TestUploadsAndTrailersPreferHTTP2(t *testing.T) {
+	s, roots := secure(t, http.HandlerFunc(echo), true, "h2", "http/1.1")
+	one := single(t, "a", s.URL, nil)
+	one.TLS.Roots = roots
+	upload, trailers := request(t, http.MethodPost, "/", strings.NewReader("message")), get(t, "/")
+	upload.ContentLength = int64(len("message"))
+	trailers.Header.Set("Te", "trailers")
+	for _, r := range []*http.Request{upload, trailers} {
+		if got := header(t, alone(t, backend.Options{}, one), r, &backend.Call{}).Get("Seen-Proto"); got != "HTTP/2.0" {
+			t.Errorf("%s: got %q, want HTTP/2.0", r.Method, got)
+		}
+	}
+}
+
 func TestVersions(t *testing.T) {
-	both, bothRoots := secure(t, http.HandlerFunc(echo), true)
+	both, bothRoots := secure(t, http.HandlerFunc(echo), true, "h2", "http/1.1")
+	modern, modernRoots := secure(t, http.HandlerFunc(echo), true)
 	old, oldRoots := secure(t, http.HandlerFunc(echo), false)
 	plain := httptest.NewUnstartedServer(http.HandlerFunc(echo))
 	plain.Config.Protocols = new(http.Protocols)
@@ -190,7 +205,9 @@ func TestVersions(t *testing.T) {
 		asked      string
 		want       string // "": it fails
 	}{
-		{both.URL, bothRoots, "", "", "HTTP/2.0"},
+		{both.URL, bothRoots, "", "", "HTTP/1.1"},
+		{both.URL, bothRoots, "2or1", "", "HTTP/2.0"},
+		{modern.URL, modernRoots, "", "", "HTTP/2.0"},
 		{both.URL, bothRoots, "1", "", "HTTP/1.1"},
 		{both.URL, bothRoots, "2", "", "HTTP/2.0"},
 		{both.URL, bothRoots, "2", "1", "HTTP/1.1"},
@@ -321,7 +338,7 @@ func TestUpgrade(t *testing.T) {
 // TestProxy checks that https uses CONNECT and http uses the absolute form, both with
 // proxy credentials.
 func TestProxy(t *testing.T) {
-	tlsServer, roots := secure(t, http.HandlerFunc(echo), true)
+	tlsServer, roots := secure(t, http.HandlerFunc(echo), false)
 	var seen []string
 	proxy := serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		seen = append(seen, r.Method+" "+r.RequestURI+" "+r.Header.Get("Proxy-Authorization"))

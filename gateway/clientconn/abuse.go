@@ -169,7 +169,7 @@ func (c *Conn) closeForAbuse(reason *atomic.Uint64) {
 		c.listener.group.penalties.add(c.Client.Addr(), time.Now())
 	}
 	reason.Add(1)
-	_ = c.Conn.Close() // this also ends the other requests on it
+	_ = directConn{c}.Close() // this also ends the other requests on it
 }
 
 // Penalty is how long new connections from a network are delayed after one of its

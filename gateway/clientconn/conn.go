@@ -36,9 +36,11 @@ type Conn struct {
 	askedToClose     atomic.Bool  // the client was asked to close the connection and go elsewhere
 	deadlineSetAt    atomic.Int64 // when Write last set the write deadline, in nanoseconds since opened
 	closed           atomic.Bool
+	onClose          atomic.Pointer[func()]
 	penalty          time.Duration // delay before the first read
 	forwarded        atomic.Pointer[cachedElement]
 	combiner         atomic.Pointer[rawio.Combiner] // set by the first HTTP/2 request
+	gatherer         atomic.Pointer[gatherer]       // nil except during Gather
 	pins             connPins
 	requests         openRequests
 	budget           frameBudget
@@ -55,19 +57,11 @@ type connKey struct{}
 // NewContext implements http.Server.ConnContext. It makes the *Conn available to
 // handlers.
 func NewContext(ctx context.Context, c net.Conn) context.Context {
-	return context.WithValue(ctx, connKey{}, unwrapConn(c))
+	return context.WithValue(ctx, connKey{}, rawio.Innermost(c))
 }
 
 // Of returns the connection on which a request has arrived.
 func Of(r *http.Request) *Conn { return r.Context().Value(connKey{}).(*Conn) }
-
-// unwrapConn returns the connection that the listener accepted, without TLS or other wrappers.
-func unwrapConn(c net.Conn) net.Conn {
-	if wrapper, ok := c.(interface{ NetConn() net.Conn }); ok {
-		return unwrapConn(wrapper.NetConn())
-	}
-	return c
-}
 
 // cachedElement caches the Forwarded header element of a connection, which is usually
 // the same for all its requests.
@@ -119,8 +113,14 @@ func (c *Conn) Write(p []byte) (int, error) {
 	if combiner := c.combiner.Load(); combiner != nil {
 		return combiner.Write(p)
 	}
+	if c.gatherer.Load().add(p) {
+		return len(p), nil
+	}
 	return directConn{c}.Write(p)
 }
+
+// minProgress is the number of bytes of a large write after which it gets another Options.Stall.
+const minProgress = 32 << 10
 
 // directConn bypasses the combiner of a conn.
 type directConn struct{ *Conn }
@@ -129,7 +129,7 @@ type directConn struct{ *Conn }
 // Options.Stall has passed, so most writes cost just a clock read.
 func (d directConn) Write(p []byte) (int, error) {
 	c := d.Conn
-	stall := c.listener.group.opts.Stall
+	stall := c.listener.Stall
 	age := time.Since(c.opened)
 	c.resample(age)
 	if last := c.deadlineSetAt.Load(); (last == 0 || age-time.Duration(last) > stall/4) && !c.explicitDeadline.Load() {
@@ -142,16 +142,19 @@ func (d directConn) Write(p []byte) (int, error) {
 		c.budget.credit(int64(len(p) / bytesPerUpdateByte))
 	}
 	n, err := c.stream.Write(p)
+	if n >= minProgress && errors.Is(err, os.ErrDeadlineExceeded) && !c.explicitDeadline.Load() {
+		more, err := d.Write(p[n:])
+		return n + more, err
+	}
 	if t, ok := c.Conn.(*net.TCPConn); ok && errors.Is(err, os.ErrDeadlineExceeded) {
 		_ = t.SetLinger(0) // make the kernel discard the unsent data on close, instead of retrying for minutes
 	}
 	return n, err
 }
 
-// SyscallConn implements syscall.Conn, so that the connection can be parked while it is
-// idle.
+// SyscallConn implements syscall.Conn, so that a poller can watch the connection.
 func (c *Conn) SyscallConn() (syscall.RawConn, error) {
-	if socket, ok := c.Conn.(syscall.Conn); ok {
+	if socket, ok := rawio.Innermost(c.Conn).(syscall.Conn); ok {
 		return socket.SyscallConn()
 	}
 	return nil, errors.ErrUnsupported
@@ -194,8 +197,15 @@ func (c *Conn) Close() error {
 func (d directConn) Close() error {
 	c := d.Conn
 	c.markClosed()
-	return c.Conn.Close()
+	err := c.Conn.Close()
+	if f := c.onClose.Load(); f != nil {
+		(*f)()
+	}
+	return err
 }
+
+// OnClose arranges for f to be called after this process has closed the socket, which a poller does not report.
+func (c *Conn) OnClose(f func()) { c.onClose.Store(&f) }
 
 // markClosed removes the connection from the counts of open connections. It returns
 // true only the first time.

@@ -56,7 +56,7 @@ func NewGroup(o Options) *Group { return &Group{opts: o} }
 
 // Listen adds a listener. If acceptProxy is true, it expects the PROXY protocol.
 func (g *Group) Listen(socket net.Listener, acceptProxy bool) *Listener {
-	l := &Listener{Listener: socket, group: g, OverheadLimit: MaxOverhead}
+	l := &Listener{Listener: socket, group: g, OverheadLimit: MaxOverhead, Stall: g.opts.Stall}
 	if acceptProxy {
 		l.proxy = newProxyAcceptor(l, g.opts.Logger)
 	}

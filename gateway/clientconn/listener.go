@@ -26,8 +26,10 @@ type Listener struct {
 	held          fairshare.Counters // those on which each service has a request
 	group         *Group
 	OverheadLimit int64                // overhead limit of each connection, in bytes; may be changed before Accept
+	Stall         time.Duration        // Options.Stall, unless it is changed before the first Accept
 	proxy         *proxyAcceptor       // nil unless the listener expects the PROXY protocol
 	frames        bufpool.Pool[[]byte] // buffers for conn.combiner
+	gathered      bufpool.Pool[[]byte] // for Conn.Gather
 	once          sync.Once
 	err           error
 }

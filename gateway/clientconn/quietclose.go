@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"sync/atomic"
 	"time"
+
+	"meridian/internal/network/rawio"
 )
 
 const (
@@ -34,7 +36,7 @@ func (q *quietCloser) overdue() bool {
 
 // TrackState implements http.Server.ConnState for HTTP/2 connections.
 func TrackState(nc net.Conn, state http.ConnState) {
-	c, ok := unwrapConn(nc).(*Conn)
+	c, ok := rawio.Innermost(nc).(*Conn)
 	if !ok || c.quiet.deadline.Load() == nil {
 		return
 	}

@@ -40,7 +40,9 @@ const (
 	ReasonRelayedStale
 	ReasonRelayed
 	ReasonNoPlan
+	ReasonDirectElsewhere
 	ReasonDirectDenied
+	ReasonDirectStandby
 	ReasonOutage
 	ReasonNoMatch
 	ReasonNoLocation

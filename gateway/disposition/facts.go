@@ -5,21 +5,22 @@ type Facts uint32
 
 // The facts that are known when a request arrives.
 const (
-	Relayed      Facts = 1 << iota // another gateway has relayed the request
-	NoPlan                         // the node has no plan to serve
-	Direct                         // the host is the direct name of this location
-	DirectDenied                   // the same, and the client is not listed in gateway.direct
-	Outside                        // this location is outside the client's residency boundary
-	Disabled                       // the location is out of service for the host's profile
-	Loss                           // a loss drill affects the profile in this location
-	Outage                         // an outage drill does
-	Maintenance                    // the service of the host is in maintenance
-	Unassigned                     // the plan does not include the node's location
-	Stopping                       // the node is shutting down
-	HandsOver                      // the same, and no load balancer has another gateway for its clients
-	NotReady                       // the gateway lacks something that some requests need
-	Stale                          // the plan or the records of the node are out of date
-	GatewayDown                    // the health status of this gateway is down
+	Relayed         Facts = 1 << iota // another gateway has relayed the request
+	NoPlan                            // the node has no plan to serve
+	Direct                            // the host is a direct name
+	DirectDenied                      // the same, and the client is not listed in gateway.direct
+	DirectElsewhere                   // the host is a direct name of another location
+	Outside                           // this location is outside the client's residency boundary
+	Disabled                          // the location is out of service for the host's profile
+	Loss                              // a loss drill affects the profile in this location
+	Outage                            // an outage drill does
+	Maintenance                       // the service of the host is in maintenance
+	Unassigned                        // the plan does not include the node's location
+	Stopping                          // the node is shutting down
+	HandsOver                         // the same, and no load balancer has another gateway for its clients
+	NotReady                          // the gateway lacks something that some requests need
+	Stale                             // the plan or the records of the node are out of date
+	GatewayDown                       // the health status of this gateway is down
 
 	// The next four apply if only one location of the host's profile is active.
 

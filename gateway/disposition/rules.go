@@ -24,8 +24,14 @@ func rules() [numReasons]rule {
 		when: NoPlan, action: Refuse, reason: ReasonNoPlan, code: "relay_unavailable",
 		text: "{node} has no plan",
 	}, {
+		when: DirectElsewhere, action: Refuse, reason: ReasonDirectElsewhere, code: "misdirected",
+		text: "the host is a direct name of another location",
+	}, {
 		when: DirectDenied, action: Refuse, reason: ReasonDirectDenied, code: "direct_denied",
-		text: "the host is the direct name of {location}, and the client is not listed in gateway.direct",
+		text: "the host is a direct name of {location}, and the client is not listed in gateway.direct",
+	}, {
+		when: Direct | Inactive, action: Refuse, reason: ReasonDirectStandby, code: "direct_standby",
+		text: "a request for a direct name may change data at a standby",
 	}, {
 		when: Outage, unless: Direct,
 		action: Refuse, reason: ReasonOutage, code: "drill_loss", traits: late | probeDisabled,

@@ -18,6 +18,9 @@ func TestLaws(t *testing.T) {
 		if f&Outside != 0 && f&(Relayed|NoPlan|Direct|DirectDenied) != 0 {
 			continue
 		}
+		if f&DirectElsewhere != 0 && f&(Direct|later) != Direct {
+			continue
+		}
 		asked := 0
 		d := Decide(f&^answers, func() Facts { asked++; return f & answers })
 		seen[d.Reason] = true

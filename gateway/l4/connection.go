@@ -13,6 +13,7 @@ import (
 	"meridian/gateway/backend"
 	"meridian/gateway/disposition"
 	"meridian/gateway/sampling"
+	"meridian/internal/network/rawio"
 	"meridian/internal/network/tcp"
 )
 
@@ -344,6 +345,8 @@ func socketOf(c net.Conn) *net.TCPConn {
 		switch v := c.(type) {
 		case *net.TCPConn:
 			return v
+		case *rawio.TLSSocket:
+			return v.TCPConn
 		case *backend.Conn:
 			c = v.Conn
 		case interface{ NetConn() net.Conn }:

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"meridian/gateway/backend"
+	"meridian/internal/await"
 	"meridian/internal/bufpool"
 )
 
@@ -54,12 +55,10 @@ func New(o Options) (*Proxy, error) {
 		sniConfig: newSNIConfig(), loops: loops, frontends: map[bindKey]*frontend{}, flowTables: map[string]*flowTable{},
 	}
 	p.udpLoops.running = &p.background
-	if o.Registerer != nil {
-		if err := o.Registerer.Register(newCollector(p)); err != nil {
-			cancel()
-			loops.close()
-			return nil, fmt.Errorf("registering listener metrics: %w", err)
-		}
+	if err := newCollector(p).Register(o.Registerer); err != nil {
+		cancel()
+		loops.close()
+		return nil, fmt.Errorf("registering listener metrics: %w", err)
 	}
 	p.background.Go(p.maintain)
 	return p, nil
@@ -202,15 +201,9 @@ func (p *Proxy) Shutdown(ctx context.Context) error {
 		f.close()
 	}
 	p.mu.Unlock()
-	ended := make(chan struct{})
-	go func() {
-		defer close(ended)
-		p.serving.Wait()
-	}()
+	ended := await.Idle(&p.serving)
 	var err error
-	select {
-	case <-ended:
-	case <-ctx.Done():
+	if await.Done(ctx, ended) != nil {
 		if n := p.abortAll(); n > 0 {
 			err = fmt.Errorf("draining listeners: %d connections were aborted: %w", n, ctx.Err())
 		}

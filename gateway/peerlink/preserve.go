@@ -1,35 +1,12 @@
 package peerlink
 
 import (
-	"maps"
 	"net/http"
 	"strconv"
 	"strings"
 )
 
-// preserve stops http.Transport from choosing another framing for r, and from dropping its headers.
-func preserve(r *http.Request, empty bool) {
-	switch {
-	case empty:
-		r.TransferEncoding = []string{"identity"} // neither a length nor chunks
-		if r.Header["Content-Length"] != nil {
-			sendVerbatim(r, "Content-Length")
-		}
-	case r.ContentLength <= 0 || len(r.Trailer) > 0:
-		r.TransferEncoding = []string{"chunked"}
-	}
-	if len(r.Header["User-Agent"]) > 1 {
-		sendVerbatim(r, "User-Agent")
-	}
-}
-
-// sendVerbatim renames a header that http.Transport would write itself, so that it is not recognized.
-func sendVerbatim(r *http.Request, name string) {
-	r.Header = maps.Clone(r.Header)
-	r.Header[strings.ToLower(name)], r.Header[name] = r.Header[name], nil
-}
-
-// Parameters of the relay header for the changes that preserve cannot prevent.
+// Parameters of the relay header for the changes that HTTP/1.1 makes to a request.
 const (
 	paramNoHost         = "&nohost=1"         // HTTP/1.1 requires a Host header
 	paramNoCacheControl = "&nocachecontrol=1" // HTTP/1.1 servers derive Cache-Control from Pragma
@@ -63,24 +40,5 @@ func Restore(r *http.Request, header string) {
 		if n, err := strconv.ParseInt(length, 10, 64); err == nil && n > 0 {
 			r.ContentLength, r.TransferEncoding, r.Header["Content-Length"] = n, nil, []string{length}
 		}
-	}
-}
-
-// headerNoCacheControl marks a response for RestoreResponse.
-const headerNoCacheControl = "Meridian-No-Cache-Control"
-
-// PreserveResponse makes the relaying peer remove the Cache-Control header that its transport derives
-// from Pragma.
-func PreserveResponse(h http.Header) {
-	if h["Pragma"] != nil && h["Cache-Control"] == nil {
-		h[headerNoCacheControl] = []string{"1"}
-	}
-}
-
-// RestoreResponse undoes the changes that relaying has made to the headers of a response.
-func RestoreResponse(h http.Header) {
-	if h[headerNoCacheControl] != nil {
-		delete(h, headerNoCacheControl)
-		delete(h, "Cache-Control")
 	}
 }

@@ -3,15 +3,16 @@ package peerlink
 import (
 	"context"
 	"errors"
-	"io"
+	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
-	"net/http/httptrace"
 	"net/url"
+	"os"
 	"sync"
-	"sync/atomic"
 	"time"
+
+	"meridian/gateway/wire/h1"
 )
 
 // Options configures a Table.
@@ -56,10 +57,10 @@ func (s *Table) get(node string) *peerHealth {
 	return s.m[node]
 }
 
-// Relay sends a client's request to a node. If duplex is true, losing the connection closes r.Body.
+// Relay sends a client's request to a node. It never sends it twice, and leaves its body open.
 //
 // If wait is positive, nothing was sent, so another node may be tried now, or this one after wait.
-func (s *Table) Relay(node string, r *http.Request, duplex bool) (res *http.Response, wait time.Duration, err error) {
+func (s *Table) Relay(node string, r *http.Request) (res *http.Response, wait time.Duration, err error) {
 	t := s.opts.Transport(node)
 	if t == nil {
 		return nil, unknownWait, ErrUnknown
@@ -68,29 +69,17 @@ func (s *Table) Relay(node string, r *http.Request, duplex bool) (res *http.Resp
 	if wait, ok := health.admit(time.Now()); !ok {
 		return nil, wait, ErrEjected
 	}
-	var connected atomic.Bool
-	defer func() { health.release(connected.Load()) }()
-	var conn *relayConn
-	trace := &httptrace.ClientTrace{GotConn: func(info httptrace.GotConnInfo) {
-		connected.Store(true)
-		health.connected()
-		conn, _ = info.Conn.(*relayConn)
-		health.track(conn)
-		if conn != nil && duplex && r.Body != nil {
-			conn.sending.Store(&r.Body)
-		}
-	}}
-	out := r.WithContext(httptrace.WithClientTrace(r.Context(), trace))
-	if r.Body != nil {
-		out.Body = io.NopCloser(r.Body) // keep the body open for the next node, and prevent resends
+	a := newAttempt(r, health)
+	defer func() { health.release(a.connected.Load()) }()
+	if client, ok := t.(*h1.Transport); ok {
+		res, _, err = client.Send(a.request, 0)
+	} else {
+		res, err = t.RoundTrip(a.request)
 	}
-	preserve(out, r.Body == nil || r.Body == http.NoBody)
-	res, err = t.RoundTrip(out)
-	if conn != nil {
-		conn.sending.CompareAndSwap(&r.Body, nil) // another request may already be using the connection
+	if conn := a.conn.Load(); err != nil && conn != nil && conn.aborted.Load() {
+		err = fmt.Errorf("the node has stopped responding: %w", os.ErrDeadlineExceeded)
 	}
-	var connect *ConnectError
-	if !errors.As(err, &connect) || connected.Load() || r.Context().Err() != nil {
+	if _, failed := errors.AsType[*ConnectError](err); !failed || a.connected.Load() || r.Context().Err() != nil {
 		return res, 0, err
 	}
 	if !IsExhausted(err) {

@@ -4,20 +4,19 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net"
-	"net/http"
 	"slices"
 	"sync/atomic"
 	"syscall"
 	"time"
 
 	"meridian/gateway/tunnel"
+	"meridian/gateway/wire/h1"
+	"meridian/internal/network/rawio"
 )
 
 // Settings of relay connections.
 const (
-	bufferSize             = 32 << 10
 	Host                   = "relay"          // host in relay URLs; the Host header stays the client's
 	ServerIdleTimeout      = 5 * time.Minute  // on the accepting side
 	relayClientIdleTimeout = 30 * time.Second // shorter than the server's, so that no request is sent on a connection that is being closed
@@ -51,12 +50,9 @@ func IsExhausted(err error) bool {
 // Any other http.RoundTripper works too. But the gateway fails over to another node
 // only if the transport returns a *ConnectError when it has sent nothing, and calls
 // httptrace.ClientTrace.GotConn before it sends.
-func NewTransport(dial func(ctx context.Context) (net.Conn, error)) *http.Transport {
-	protocols := new(http.Protocols)
-	protocols.SetHTTP1(true)
-	return &http.Transport{
-		Protocols: protocols,
-		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+func NewTransport(dial func(ctx context.Context) (net.Conn, error)) *h1.Transport {
+	return h1.New(h1.Options{
+		Dial: func(ctx context.Context) (net.Conn, error) {
 			ctx, cancel := context.WithTimeout(ctx, ConnectTimeout)
 			defer cancel()
 			c, err := dial(ctx)
@@ -65,39 +61,34 @@ func NewTransport(dial func(ctx context.Context) (net.Conn, error)) *http.Transp
 			}
 			return &relayConn{Conn: c}, nil
 		},
-		DisableCompression:     true,
-		MaxIdleConnsPerHost:    maxIdleRelayConns,
-		IdleConnTimeout:        relayClientIdleTimeout,
-		ResponseHeaderTimeout:  relayResponseTimeout,
-		ExpectContinueTimeout:  relayContinueTimeout,
-		MaxResponseHeaderBytes: 256 << 10,
-		ReadBufferSize:         bufferSize,
-		WriteBufferSize:        bufferSize,
-	}
+		MaxIdle:               maxIdleRelayConns,
+		IdleTimeout:           relayClientIdleTimeout,
+		ResponseHeaderTimeout: relayResponseTimeout,
+		ExpectContinueTimeout: relayContinueTimeout,
+		MaxHeaderBytes:        256 << 10,
+	})
 }
 
-// relayConn is an outgoing relay connection. Closing it closes the request body that is
-// being sent, because http.Transport does not report a lost connection while it waits for
-// more of the body.
+// relayConn is an outgoing relay connection.
 type relayConn struct {
 	net.Conn
-	sending atomic.Pointer[io.ReadCloser]
 	tracked atomic.Bool // it has been added to peerHealth.conns
 	closed  atomic.Bool
+	aborted atomic.Bool // it was closed because the node has stopped responding
 }
 
 // Close implements net.Conn.
 func (c *relayConn) Close() error {
 	c.closed.Store(true)
-	if body := c.sending.Swap(nil); body != nil {
-		_ = (*body).Close()
-	}
 	return c.Conn.Close()
 }
 
-// abort makes all reads and writes fail, so that the connection's owner closes it. Unlike
-// closing a TLS connection, that cannot block.
-func (c *relayConn) abort() { _ = c.SetDeadline(time.Unix(1, 0)) }
+// abort makes all reads and writes fail. Unlike closing a TLS connection, that cannot block.
+func (c *relayConn) abort() {
+	c.aborted.Store(true)
+	_ = rawio.Innermost(c.Conn).Close()
+	_ = c.Close()
+}
 
 // CloseWrite half-closes the connection. Tunnels use it.
 func (c *relayConn) CloseWrite() error { return tunnel.CloseWrite(c.Conn) }

@@ -117,9 +117,9 @@ type Operation struct {
 
 // Limits of a Config.
 const (
-	maxAPIs       = 1000
-	maxOperations = 10_000 // of all APIs together
-	maxHosts      = 10_000 // of all APIs together
+	maxAPIs       = 10_000
+	MaxOperations = 50_000 // of all APIs together
+	MaxHosts      = 30_000 // of all APIs together
 )
 
 // anyMethod is the method of an operation that accepts all methods.
@@ -136,8 +136,8 @@ func (c *Config) check() error {
 		operations += len(c.APIs[i].Operations)
 		hosts += len(c.APIs[i].Hosts)
 	}
-	if operations > maxOperations || hosts > maxHosts {
-		return fmt.Errorf("the APIs have %d operations and %d hosts; the limits are %d and %d", operations, hosts, maxOperations, maxHosts)
+	if operations > MaxOperations || hosts > MaxHosts {
+		return fmt.Errorf("the APIs have %d operations and %d hosts; the limits are %d and %d", operations, hosts, MaxOperations, MaxHosts)
 	}
 	known := c.backends()
 	if c.Default != "" && !known[strings.ToLower(c.Default)] {

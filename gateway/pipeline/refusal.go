@@ -16,23 +16,24 @@ import (
 
 // Reasons of responses that are created here: the values of Meridian-Reason.
 const (
-	ReasonNotFound = "no_api"          // no API or operation matches the request
-	ReasonProtocol = "api_protocol"    // its API does not accept the request's protocol
-	ReasonBadPath  = "bad_path"        // the path has "." or "..", a control character, or more than one interpretation
-	ReasonNoPlan   = "no_plan"         // no plan has been applied yet
-	ReasonNoTarget = "no_backend"      // neither the API nor a policy sets a backend
-	ReasonOpen     = "breaker_open"    // every breaker is open
-	ReasonDisabled = "backend_off"     // operators have disabled every backend
-	ReasonOutside  = "residency"       // every backend is outside the residency boundary
-	ReasonStandby  = "backend_standby" // every backend is in a location that is not active
-	ReasonLost     = "drill_loss"      // a drill of the profile simulates the loss of its backends
-	ReasonConnect  = "backend_connect" // no address of the backend accepted a connection
-	ReasonTimeout  = "backend_timeout" // no response from the backend in time
-	ReasonBroken   = "backend_broken"  // the backend closed the connection before a response
-	ReasonLocal    = "local_resources" // this machine has run out of ports, descriptors or memory
-	ReasonMemory   = "body_memory"     // the memory budget for bodies is exhausted
-	ReasonSecret   = "secret_missing"  // a policy needs a secret that is not set
-	ReasonInternal = "internal"        // a bug, or a policy that failed
+	ReasonNotFound = "no_api"           // no API or operation matches the request
+	ReasonProtocol = "api_protocol"     // its API does not accept the request's protocol
+	ReasonBadPath  = "bad_path"         // the path has "." or "..", a control character, or more than one interpretation
+	ReasonNoPlan   = "no_plan"          // no plan has been applied yet
+	ReasonNoTarget = "no_backend"       // neither the API nor a policy sets a backend
+	ReasonOpen     = "breaker_open"     // every breaker is open
+	ReasonDisabled = "backend_off"      // operators have disabled every backend
+	ReasonOutside  = "residency"        // every backend is outside the residency boundary
+	ReasonStandby  = "backend_standby"  // every backend is in a location that is not active
+	ReasonRemote   = "no_local_backend" // the request is for a direct name, and all backends are in other locations
+	ReasonLost     = "drill_loss"       // a drill of the profile simulates the loss of its backends
+	ReasonConnect  = "backend_connect"  // no address of the backend accepted a connection
+	ReasonTimeout  = "backend_timeout"  // no response from the backend in time
+	ReasonBroken   = "backend_broken"   // the backend closed the connection before a response
+	ReasonLocal    = "local_resources"  // this machine has run out of ports, descriptors or memory
+	ReasonMemory   = "body_memory"      // the memory budget for bodies is exhausted
+	ReasonSecret   = "secret_missing"   // a policy needs a secret that is not set
+	ReasonInternal = "internal"         // a bug, or a policy that failed
 
 	ReasonKeyMissing   = "subscription_key_missing" // the API requires a subscription key, and the request has none
 	ReasonKeyInvalid   = "subscription_key_invalid" // the key is unknown, inactive or not valid for the API
@@ -91,7 +92,8 @@ func (r *refusal) failure() *policy.Failure {
 // show sets a response that conditions can read if no backend was tried:
 // Azure's policies compare its status with 503.
 func (r *refusal) show(y *policy.Exchange) {
-	if slices.Contains([]string{ReasonOpen, ReasonDisabled, ReasonOutside, ReasonStandby, ReasonLost}, r.reason) {
+	skipped := []string{ReasonOpen, ReasonDisabled, ReasonOutside, ReasonStandby, ReasonRemote, ReasonLost}
+	if slices.Contains(skipped, r.reason) {
 		y.Response = policy.NewResponse(&y.Context, r.status)
 	}
 }
@@ -155,6 +157,8 @@ func skipReason(skipped []backend.Skip) string {
 			reason = cmp.Or(reason, ReasonOutside)
 		case backend.WhyStandby:
 			reason = cmp.Or(reason, ReasonStandby)
+		case backend.WhyRemote:
+			reason = cmp.Or(reason, ReasonRemote)
 		case backend.WhyLost:
 			reason = ReasonLost
 		case "disabled":

@@ -33,6 +33,9 @@ func digestWith(digest func() string, text string) func() string {
 	})
 }
 
+// usualPartitionLength is enough for the partition of a request with a few credentials.
+const usualPartitionLength = 24
+
 // cacheRequest describes the request to the cache. Its partition covers the policies, the
 // destination and the user, except for the query and which subscription it has. personal
 // reports whether the client sent any credentials.
@@ -41,12 +44,12 @@ func digestWith(digest func() string, text string) func() string {
 func (r *run) cacheRequest() (out cache.Request, personal bool) {
 	x, req := r.x, r.x.Request.HTTP
 	out = cache.Request{
-		API: x.API.ID, Method: req.Method, URL: x.Request.Original, Header: req.Header.Clone(),
+		API: x.API.ID, Method: req.Method, URL: x.Request.Original, Header: req.Header,
 		HasBody: req.ContentLength != 0, Authorized: x.ClientHeader["Authorization"] != nil,
-		Partition: []string{
+		Partition: append(make([]string, 0, usualPartitionLength),
 			x.Deployment.ServiceName, x.Deployment.Region, x.API.ServiceURL, x.Operation.ID, x.Target.Backend,
 			x.Request.Original.Scheme, req.Header.Get("X-Forwarded-Host"), req.Host, req.URL.EscapedPath(),
-		},
+		),
 	}
 	for _, t := range r.p.levels {
 		out.Partition = append(out.Partition, t.digest())
@@ -69,20 +72,51 @@ func (r *run) cacheRequest() (out cache.Request, personal bool) {
 	if req.TLS != nil && len(req.TLS.PeerCertificates) > 0 {
 		out.Partition, personal = append(out.Partition, "client certificate", string(req.TLS.PeerCertificates[0].Raw)), true
 	}
-	names := slices.AppendSeq(slices.Collect(maps.Keys(x.ClientHeader)), maps.Keys(req.Header))
-	slices.Sort(names)
-	for _, name := range slices.Compact(names) {
-		received, sent := x.ClientHeader[name], req.Header[name]
-		read := r.p.variesBy(expr.RequestHeaders + "." + name)
+	personal = r.addHeaders(&out) || personal
+	return out, personal
+}
+
+// keyHeader is a header of the cache key, with its values before and after the policies.
+type keyHeader struct {
+	name           string
+	received, sent []string
+}
+
+// addHeaders adds the headers that separate users to the partition, in the order of their names. It
+// reports whether the client sent a credential in one of them.
+func (r *run) addHeaders(out *cache.Request) (personal bool) {
+	selected := make([]keyHeader, 0, 8)
+	readsAny := r.p.variesBy(expr.RequestHeaders)
+	consider := func(name string, received, sent []string) {
+		read := readsAny && r.p.variesBy(expr.RequestHeaders+"."+name)
 		if !read {
 			received, sent = r.withoutSubscriptionKey(name, received), r.withoutSubscriptionKey(name, sent)
 		}
 		if separatesUsers(name, received, sent, read) {
-			out.Partition = append(out.Partition, name, strings.Join(received, "\n"), strings.Join(sent, "\n"))
-			personal = personal || received != nil && cache.IsCredential(name, received)
+			selected = append(selected, keyHeader{name, received, sent})
 		}
 	}
-	return out, personal
+	added := len(out.Header) // becomes the number of headers that only the backend receives
+	for name, received := range r.x.ClientHeader {
+		sent, kept := out.Header[name]
+		if kept {
+			added--
+		}
+		consider(name, received, sent)
+	}
+	if added > 0 {
+		for name, sent := range out.Header {
+			if _, received := r.x.ClientHeader[name]; !received {
+				consider(name, nil, sent)
+			}
+		}
+	}
+	slices.SortFunc(selected, func(a, b keyHeader) int { return strings.Compare(a.name, b.name) })
+	for _, h := range selected {
+		out.Partition = append(out.Partition, h.name, strings.Join(h.received, "\n"), strings.Join(h.sent, "\n"))
+		personal = personal || h.received != nil && cache.IsCredential(h.name, h.received)
+	}
+	return personal
 }
 
 // separatesUsers reports whether a header belongs in the cache key, given its values before
@@ -95,10 +129,9 @@ func separatesUsers(name string, received, sent []string, read bool) bool {
 		return false
 	case cache.IsCredential(name, received):
 		return true
-	case cache.IsTracing(name):
-		return false
 	}
-	return sent != nil && !slices.Equal(received, sent) || read
+	changed := sent != nil && !slices.Equal(received, sent)
+	return (changed || read) && !cache.IsTracing(name)
 }
 
 // variesBy reports whether a part of context may identify the user. That is assumed if it can

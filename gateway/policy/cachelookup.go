@@ -68,7 +68,7 @@ func compileCacheLookup(c *compiler, e *element, t terms) runner {
 
 func (o *cacheLookup) run(ctx context.Context, r *run) error {
 	r.cacheLookup = nil
-	store := r.cacheStore(o.t)
+	store := r.resultStore(ctx, o.t)
 	if store == nil {
 		return nil
 	}

@@ -8,6 +8,7 @@ import (
 
 	"meridian/gateway/policy/cache"
 	"meridian/gateway/policy/expr"
+	"meridian/gateway/record"
 )
 
 // ReasonCacheRemoval is the context.LastError.Reason of a failed <cache-remove-value>.
@@ -32,6 +33,15 @@ func (r *run) cacheStore(t terms) *cache.Store {
 		r.noteCache("no external cache is configured")
 	}
 	return s
+}
+
+// resultStore is like cacheStore, for an element that can store a backend's response or replace it. A request
+// that tests a location must get that location's result, and other clients must not.
+func (r *run) resultStore(ctx context.Context, t terms) *cache.Store {
+	if record.Of(ctx).Direct {
+		return nil
+	}
+	return r.cacheStore(t)
 }
 
 func (r *run) noteCache(message string) {
@@ -109,7 +119,7 @@ func cacheStoreValueKind() kind {
 				} else if err != nil {
 					return &valueError{err.Error()}
 				}
-				if s := r.cacheStore(t); s != nil && s.SetValue(ctx, key, data, ttl) {
+				if s := r.resultStore(ctx, t); s != nil && s.SetValue(ctx, key, data, ttl) {
 					r.noteCache("stored")
 				} else {
 					r.noteCache("not stored")

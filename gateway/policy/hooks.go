@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"meridian/gateway/tunnel"
 )
 
 // afterResponse registers work for the time when the response is final, after outbound or
@@ -101,6 +103,9 @@ func (t hookedTunnel) Write(p []byte) (int, error) {
 	t.bytes.Add(int64(n))
 	return n, err
 }
+
+// CloseWrite half-closes the connection to the backend.
+func (t hookedTunnel) CloseWrite() error { return tunnel.CloseWrite(t.backend) }
 
 // Evicted returns why the gateway must close the tunnel, or "" if it may stay open.
 func (t hookedTunnel) Evicted(now time.Time) string {

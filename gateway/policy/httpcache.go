@@ -72,7 +72,11 @@ func (r *run) forwardThroughCache(ctx context.Context, f Forward) error {
 	x := r.x
 	var store *cache.Store
 	if r.httpCache != nil && !grpcwire.IsCall(x.Request.HTTP) && x.Request.HTTP.Header["Upgrade"] == nil {
-		store = r.cacheStore(r.httpCache.t)
+		if cache.Invalidates(x.Request.HTTP.Method, http.StatusOK) { // even a test outdates the stored responses
+			store = r.cacheStore(r.httpCache.t)
+		} else {
+			store = r.resultStore(ctx, r.httpCache.t)
+		}
 	}
 	if store == nil {
 		return r.h.Forward(ctx, x, f)

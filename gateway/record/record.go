@@ -38,6 +38,7 @@ type Record struct {
 	Client Client // set by the gateway
 	Pinned bool   // the client's connection has pinned backend connections; set by the gateway for earlier requests, and by the code that pins one
 
+	Direct    bool // the request tests this location through a direct name; set by the gateway
 	Generated bool // a policy or the cache has produced the response, not a backend
 
 	Service *fairshare.Service // set by the gateway

@@ -17,6 +17,7 @@ const (
 	Lost           // a drill of the request's profile simulates the loss of its location
 	Outside        // it is outside the request's residency boundary
 	Standby        // only one location of the request's profile is active, and it is in another one
+	Remote         // the request is for a direct name, and it is in another location
 )
 
 // Denied reports whether the backend must not be used, even as a last resort.

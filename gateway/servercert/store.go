@@ -1,6 +1,7 @@
 package servercert
 
 import (
+	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -35,7 +36,14 @@ type Store struct {
 	loaded atomic.Pointer[[]*keyPair]
 
 	replaced atomic.Pointer[Replacement]
+	version  atomic.Pointer[string]
 }
+
+// Version returns a text that stays the same for as long as every server name keeps its certificate.
+func (c *Store) Version() string { return *c.version.Load() }
+
+// Changed gives the store a new Version. It must be called after each change of the results of Options.Issued.
+func (c *Store) Changed() { c.version.Store(new(rand.Text())) }
 
 // Replacement describes the change of a certificate file.
 type Replacement struct {
@@ -81,6 +89,7 @@ func Load(o Options) (*Store, error) {
 		return nil, err
 	}
 	c.loaded.Store(&all)
+	c.Changed()
 	return c, nil
 }
 
@@ -131,6 +140,9 @@ func (c *Store) Watch(every time.Duration, done <-chan struct{}) {
 			all[i] = c.reload(f, old[i])
 		}
 		c.loaded.Store(&all)
+		if !slices.EqualFunc(old, all, func(a, b *keyPair) bool { return a.Equal(&b.Pair) }) {
+			c.Changed()
+		}
 	}
 }
 

@@ -6,9 +6,11 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"meridian/internal/testing/certtest"
+	"meridian/internal/testing/clocktest"
 )
 
 func TestReloadKeepsServedNames(t *testing.T) {
@@ -38,4 +40,29 @@ func TestReloadKeepsServedNames(t *testing.T) {
 			t.Errorf("%+v: got %v and the error %q", tt, got.Cert.Leaf.DNSNames, got.lastError)
 		}
 	}
+}
+
+func TestVersionChangesWithAFile(t *testing.T) {
+	ca, path := certtest.NewCA(t, "ca"), filepath.Join(t.TempDir(), "cert.pem")
+	clocktest.Bubble(t, func(t *testing.T) {
+		write := func() {
+			if err := os.WriteFile(path, ca.Issue("leaf").Bundle(), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		write()
+		s, err := Load(Options{Files: []Files{{path, path}}, Logger: slog.New(slog.DiscardHandler)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		go s.Watch(time.Second, t.Context().Done())
+		first := s.Version()
+		if synctest.Sleep(3 * time.Second); s.Version() != first {
+			t.Error("got a new version without a change")
+		}
+		write()
+		if synctest.Sleep(3 * time.Second); s.Version() == first {
+			t.Error("got the same version after the file was replaced")
+		}
+	})
 }

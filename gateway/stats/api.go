@@ -38,6 +38,9 @@ func (s *apiSeries) get(k seriesKey) *apiStats {
 		if a := (*now)[k]; a != nil {
 			return a
 		}
+		if other := (*now)[seriesKey{api: APIOther}]; other != nil && len(*now) >= maxSeries {
+			return other
+		}
 	}
 	return s.insert(k)
 }

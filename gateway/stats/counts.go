@@ -74,7 +74,7 @@ type OutcomeCounts struct {
 type ClientCounts struct {
 	Requests  uint64
 	Rejected  uint64 // got a 4xx status or its gRPC equivalent from a gateway or a backend
-	Refused   uint64 // got any other error that this gateway generated
+	Refused   uint64 // got any other error that this gateway generated, apart from a maintenance page
 	Abandoned uint64 // the client left before the end of the response
 }
 

@@ -51,8 +51,8 @@ func BucketStart(i int) time.Duration {
 	return time.Duration(uint64(subBuckets+i%subBuckets)<<(bit-3)) * time.Microsecond
 }
 
-// start returns the smallest duration counted in bucket i.
-func (h Histogram) start(i int) time.Duration {
+// Start returns the smallest duration counted in bucket i.
+func (h Histogram) Start(i int) time.Duration {
 	if h.Even {
 		return time.Duration(i) * time.Second
 	}
@@ -99,13 +99,13 @@ func (h Histogram) Quantile(q float64) time.Duration {
 			continue
 		}
 		if seen+float64(c) >= rank {
-			start := h.start(i)
-			return start + time.Duration(max(0, rank-seen)/float64(c)*float64(h.start(i+1)-start))
+			start := h.Start(i)
+			return start + time.Duration(max(0, rank-seen)/float64(c)*float64(h.Start(i+1)-start))
 		}
 		seen += float64(c)
 		last = i + 1
 	}
-	return h.start(last)
+	return h.Start(last)
 }
 
 // atomicHistogram is a Histogram that is safe for concurrent updates. The zero value is

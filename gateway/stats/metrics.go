@@ -6,6 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"meridian/gateway/wire/grpcwire"
+	"meridian/internal/scrape"
 	"meridian/routing"
 )
 
@@ -13,24 +14,21 @@ import (
 // are limited to outcomes, reasons, status classes, gRPC codes, and the plan's locations,
 // profiles and APIs.
 type collector struct {
-	live     *Recorder
-	opts     CollectorOptions
-	requests *prometheus.Desc
-	errors   *prometheus.Desc
-	aborted  *prometheus.Desc
-	seconds  *prometheus.Desc
-	refused  *prometheus.Desc
-	relayed  *prometheus.Desc
-	reasons  *prometheus.Desc
-	late     *prometheus.Desc
-	grpc     *prometheus.Desc
-	scalars  []scalarMetric
+	live *Recorder
+	opts CollectorOptions
+
+	requests, errors, aborted       scrape.Metric
+	refused, relayed, reasons, grpc scrape.Metric
+	seconds, late                   *prometheus.Desc
+	scalars                         []scalarMetric
 
 	// By location and API.
-	apiRequests, apiSeconds, received, sent *prometheus.Desc
+	apiRequests, received, sent scrape.Metric
+	apiSeconds                  *prometheus.Desc
 
 	// By profile and location.
-	serviceRequests, serviceSeconds *prometheus.Desc
+	serviceRequests scrape.Metric
+	serviceSeconds  *prometheus.Desc
 }
 
 // CollectorOptions are the parameters of Recorder.Collector.
@@ -45,93 +43,77 @@ type CollectorOptions struct {
 
 // scalarMetric is a metric without labels.
 type scalarMetric struct {
-	desc *prometheus.Desc
-	kind prometheus.ValueType
-	read func(Counts) float64
+	metric scrape.Metric
+	read   func(Counts) float64
 }
 
 // Collector returns the metrics of s and of o.Counts.
 func (s *Recorder) Collector(o CollectorOptions) prometheus.Collector {
-	api := []string{"location", "api"}
-	return &collector{
+	m := &scrape.Collector{}
+	c := &collector{
 		live: s, opts: o,
-		requests: prometheus.NewDesc("meridian_gateway_requests_total", "Number of requests, by outcome.", []string{"outcome"}, nil),
-		errors:   prometheus.NewDesc("meridian_gateway_request_errors_total", "Number of requests whose response had status 500 or above, or was interrupted by the gateway. Includes gRPC calls with an equivalent status.", []string{"outcome"}, nil),
-		aborted:  prometheus.NewDesc("meridian_gateway_request_aborts_total", "Number of requests whose client disconnected before the end of the response.", []string{"outcome"}, nil),
-		seconds:  prometheus.NewDesc("meridian_gateway_request_duration_seconds", "Time from the start of a request to the end of its response, excluding tunnels.", []string{"outcome"}, nil),
-		refused:  prometheus.NewDesc("meridian_gateway_refused_requests_total", "Number of refused requests, by reason.", []string{"reason"}, nil),
-		relayed:  prometheus.NewDesc("meridian_gateway_relayed_requests_total", "Number of requests relayed to another location, by the location that accepted them.", []string{"location"}, nil),
-		reasons:  prometheus.NewDesc("meridian_gateway_relay_reasons_total", "Number of relayed requests, by the reason for relaying them.", []string{"reason"}, nil),
-		grpc:     prometheus.NewDesc("meridian_gateway_grpc_calls_total", "Number of finished gRPC calls, by gRPC status code.", []string{"code"}, nil),
-		late:     prometheus.NewDesc("meridian_gateway_late_request_age_seconds", "Time from when the location was last disabled to the arrival of each late request.", nil, nil),
+		requests: m.Counter("meridian_gateway_requests_total", "Number of requests, by outcome.", "outcome"),
+		errors:   m.Counter("meridian_gateway_request_errors_total", "Number of requests whose response had status 500 or above, or was interrupted by the gateway. Includes gRPC calls with an equivalent status.", "outcome"),
+		aborted:  m.Counter("meridian_gateway_request_aborts_total", "Number of requests whose client disconnected before the end of the response.", "outcome"),
+		seconds:  m.Desc("meridian_gateway_request_duration_seconds", "Time from the start of a request to the end of its response, excluding tunnels.", "outcome"),
+		refused:  m.Counter("meridian_gateway_refused_requests_total", "Number of refused requests, by reason.", "reason"),
+		relayed:  m.Counter("meridian_gateway_relayed_requests_total", "Number of requests relayed to another location, by the location that accepted them.", "location"),
+		reasons:  m.Counter("meridian_gateway_relay_reasons_total", "Number of relayed requests, by the reason for relaying them.", "reason"),
+		grpc:     m.Counter("meridian_gateway_grpc_calls_total", "Number of finished gRPC calls, by gRPC status code.", "code"),
+		late:     m.Desc("meridian_gateway_late_request_age_seconds", "Time from when the location was last disabled to the arrival of each late request."),
 
-		apiRequests: prometheus.NewDesc("meridian_gateway_api_requests_total", "Number of requests, by the location that served them, API and status class.", append(api[:2:2], "class"), nil),
-		apiSeconds:  prometheus.NewDesc("meridian_gateway_api_request_duration_seconds", "Time from the start of a request to the end of its response, by location and API, excluding tunnels.", api, nil),
-		received:    prometheus.NewDesc("meridian_gateway_received_bytes_total", "Bytes received from clients in request bodies and tunnels.", api, nil),
-		sent:        prometheus.NewDesc("meridian_gateway_sent_bytes_total", "Bytes sent to clients in response bodies and tunnels.", api, nil),
+		apiRequests: m.Counter("meridian_gateway_api_requests_total", "Number of requests, by the location that served them, API and status class.", "location", "api", "class"),
+		apiSeconds:  m.Desc("meridian_gateway_api_request_duration_seconds", "Time from the start of a request to the end of its response, by location and API, excluding tunnels.", "location", "api"),
+		received:    m.Counter("meridian_gateway_received_bytes_total", "Bytes received from clients in request bodies and tunnels.", "location", "api"),
+		sent:        m.Counter("meridian_gateway_sent_bytes_total", "Bytes sent to clients in response bodies and tunnels.", "location", "api"),
 
-		serviceRequests: prometheus.NewDesc("meridian_service_requests_total",
+		serviceRequests: m.Counter("meridian_service_requests_total",
 			"Number of requests that clients sent to this gateway, wherever they were served, by status class and result.",
-			[]string{"profile", "location", "class", "result"}, nil),
-		serviceSeconds: prometheus.NewDesc("meridian_service_request_duration_seconds",
+			"profile", "location", "class", "result"),
+		serviceSeconds: m.Desc("meridian_service_request_duration_seconds",
 			"Time from the start of a request to the end of its response, for requests with the result ok, excluding tunnels.",
-			[]string{"profile", "location"}, nil),
+			"profile", "location"),
 
 		scalars: []scalarMetric{
-			{prometheus.NewDesc("meridian_gateway_late_requests_total", "Number of requests that arrived while the location or node was disabled.", nil, nil), prometheus.CounterValue, func(c Counts) float64 { return float64(c.LateTotal) }},
-			{prometheus.NewDesc("meridian_gateway_connections", "Number of open connections.", nil, nil), prometheus.GaugeValue, func(c Counts) float64 { return float64(c.Connections) }},
-			{prometheus.NewDesc("meridian_gateway_rejected_connections_total", "Number of connections rejected because the connection limit was reached.", nil, nil), prometheus.CounterValue, func(c Counts) float64 { return float64(c.Rejected) }},
-			{prometheus.NewDesc("meridian_gateway_proxy_header_errors_total", "Number of connections closed because their PROXY protocol header was invalid, late or from an untrusted address.", nil, nil), prometheus.CounterValue, func(c Counts) float64 { return float64(c.ProxyHeaderErrors) }},
-			{prometheus.NewDesc("meridian_gateway_tunnels", "Number of open WebSockets and other upgraded connections.", nil, nil), prometheus.GaugeValue, func(c Counts) float64 { return float64(c.Tunnels) }},
-			{prometheus.NewDesc("meridian_gateway_tunnels_opened_total", "Number of WebSockets and other upgraded connections that have been opened.", nil, nil), prometheus.CounterValue, func(c Counts) float64 { return float64(c.TunnelsEver) }},
-			{prometheus.NewDesc("meridian_gateway_relays", "Number of in-flight requests that are being relayed to another node, including tunnels.", nil, nil), prometheus.GaugeValue, func(c Counts) float64 { return float64(c.Relays) }},
-			{prometheus.NewDesc("meridian_gateway_connection_closes_total", "Number of connections that the gateway closed to move clients elsewhere.", nil, nil), prometheus.CounterValue, func(c Counts) float64 { return float64(c.Closes) }},
-			{prometheus.NewDesc("meridian_gateway_in_flight_requests", "Number of in-flight requests, including tunnels.", nil, nil), prometheus.GaugeValue, func(c Counts) float64 { return float64(c.InFlight) }},
-			{prometheus.NewDesc("meridian_gateway_chatter_closed_connections_total", "Number of connections closed for sending too many control frames.", nil, nil), prometheus.CounterValue, func(c Counts) float64 { return float64(c.ChatterClosed) }},
-			{prometheus.NewDesc("meridian_gateway_reset_closed_connections_total", "Number of HTTP/2 connections closed for resetting most of their requests.", nil, nil), prometheus.CounterValue, func(c Counts) float64 { return float64(c.ResetsClosed) }},
-			{prometheus.NewDesc("meridian_gateway_access_log_dropped_total", "Number of access log lines dropped because the output could not keep up.", nil, nil), prometheus.CounterValue, func(c Counts) float64 { return float64(c.LogDropped) }},
-			{prometheus.NewDesc("meridian_gateway_panics_total", "Number of requests that ended in a recovered panic.", nil, nil), prometheus.CounterValue, func(c Counts) float64 { return float64(c.Panics) }},
+			{m.Counter("meridian_gateway_late_requests_total", "Number of requests that arrived while the location or node was disabled."), func(c Counts) float64 { return float64(c.LateTotal) }},
+			{m.Gauge("meridian_gateway_connections", "Number of open connections."), func(c Counts) float64 { return float64(c.Connections) }},
+			{m.Counter("meridian_gateway_rejected_connections_total", "Number of connections rejected because the connection limit was reached."), func(c Counts) float64 { return float64(c.Rejected) }},
+			{m.Counter("meridian_gateway_proxy_header_errors_total", "Number of connections closed because their PROXY protocol header was invalid, late or from an untrusted address."), func(c Counts) float64 { return float64(c.ProxyHeaderErrors) }},
+			{m.Gauge("meridian_gateway_tunnels", "Number of open WebSockets and other upgraded connections."), func(c Counts) float64 { return float64(c.Tunnels) }},
+			{m.Counter("meridian_gateway_tunnels_opened_total", "Number of WebSockets and other upgraded connections that have been opened."), func(c Counts) float64 { return float64(c.TunnelsEver) }},
+			{m.Gauge("meridian_gateway_relays", "Number of in-flight requests that are being relayed to another node, including tunnels."), func(c Counts) float64 { return float64(c.Relays) }},
+			{m.Counter("meridian_gateway_connection_closes_total", "Number of connections that the gateway closed to move clients elsewhere."), func(c Counts) float64 { return float64(c.Closes) }},
+			{m.Gauge("meridian_gateway_in_flight_requests", "Number of in-flight requests, including tunnels."), func(c Counts) float64 { return float64(c.InFlight) }},
+			{m.Counter("meridian_gateway_chatter_closed_connections_total", "Number of connections closed for sending too many control frames."), func(c Counts) float64 { return float64(c.ChatterClosed) }},
+			{m.Counter("meridian_gateway_reset_closed_connections_total", "Number of HTTP/2 connections closed for resetting most of their requests."), func(c Counts) float64 { return float64(c.ResetsClosed) }},
+			{m.Counter("meridian_gateway_access_log_dropped_total", "Number of access log lines dropped because the output could not keep up."), func(c Counts) float64 { return float64(c.LogDropped) }},
+			{m.Counter("meridian_gateway_panics_total", "Number of requests that ended in a recovered panic."), func(c Counts) float64 { return float64(c.Panics) }},
 		},
 	}
+	m.Read = c.collect
+	return m
 }
 
-// Describe implements prometheus.Collector.
-func (c *collector) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{
-		c.requests, c.errors, c.aborted, c.seconds, c.refused, c.relayed, c.reasons, c.late, c.grpc,
-		c.apiRequests, c.apiSeconds, c.received, c.sent, c.serviceRequests, c.serviceSeconds,
-	} {
-		out <- d
-	}
-	for _, n := range c.scalars {
-		out <- n.desc
-	}
-}
-
-// Collect implements prometheus.Collector.
-func (c *collector) Collect(out chan<- prometheus.Metric) {
+func (c *collector) collect(out chan<- prometheus.Metric) {
 	now := c.opts.Counts()
-	counter := func(d *prometheus.Desc, n uint64, labels ...string) {
-		out <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, float64(n), labels...)
-	}
 	for name, o := range now.Outcomes {
-		counter(c.requests, o.Requests, string(name))
-		counter(c.errors, o.Errors, string(name))
-		counter(c.aborted, o.Aborted, string(name))
+		out <- c.requests(float64(o.Requests), string(name))
+		out <- c.errors(float64(o.Errors), string(name))
+		out <- c.aborted(float64(o.Aborted), string(name))
 		out <- c.live.outcomes[name].exported.metric(c.seconds, string(name))
 	}
 	for reason, n := range now.Refused {
-		counter(c.refused, n, reason)
+		out <- c.refused(float64(n), reason)
 	}
 	for location, n := range now.RelayedTo {
-		counter(c.relayed, n, string(location))
+		out <- c.relayed(float64(n), string(location))
 	}
 	for why, n := range snapshotOf(&c.live.relayReasons) {
-		counter(c.reasons, n, why)
+		out <- c.reasons(float64(n), why)
 	}
 	for code := range grpcwire.NumCodes {
 		if n := c.live.GRPCCalls[code].Load(); n > 0 {
-			counter(c.grpc, n, code.String())
+			out <- c.grpc(float64(n), code.String())
 		}
 	}
 	if p := c.live.Late.current.Load(); p != nil {
@@ -141,16 +123,16 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 		for k, a := range *apis {
 			for i := range a.classes {
 				if n := a.classes[i].Load(); n > 0 {
-					counter(c.apiRequests, n, k.location, k.api, className(i))
+					out <- c.apiRequests(float64(n), k.location, k.api, className(i))
 				}
 			}
-			counter(c.received, a.in.Load(), k.location, k.api)
-			counter(c.sent, a.out.Load(), k.location, k.api)
+			out <- c.received(float64(a.in.Load()), k.location, k.api)
+			out <- c.sent(float64(a.out.Load()), k.location, k.api)
 			out <- a.latency.metric(c.apiSeconds, k.location, k.api)
 		}
 	}
 	for _, n := range c.scalars {
-		out <- prometheus.MustNewConstMetric(n.desc, n.kind, n.read(now))
+		out <- n.metric(n.read(now))
 	}
 	c.collectServices(out)
 }

@@ -12,23 +12,23 @@ import (
 // one profile. All counters are cumulative.
 type ProfileCounts struct {
 	ClientCounts
-	Served, Relayed uint64
-	Errors          uint64    // of Served and Relayed, as in OutcomeCounts
-	Latency         Histogram // of Served and Relayed
-	Late            Late      // only while the profile had its own override here
+	Relayed uint64
+	Errors  uint64    // of the served and relayed requests, as in OutcomeCounts
+	Latency Histogram // of the served and relayed requests
+	Late    Late      // only while the profile had its own override here
 }
 
 // Profile holds the live counters behind ProfileCounts.
 type Profile struct {
-	clients                 clientStats
-	served, relayed, errors atomic.Uint64
-	latency                 atomicHistogram
-	responses               responses
-	late                    LateTracker // has a single period
-	results                 lazyMap[routing.LocationName, Results]
-	apis                    atomic.Pointer[map[string]*Results] // see CountAPIs
-	prefixes                prefixSet
-	marked                  atomic.Pointer[time.Time] // see MarkOpen
+	clients         clientStats
+	relayed, errors atomic.Uint64
+	latency         atomicHistogram
+	responses       responses
+	late            LateTracker // has a single period
+	results         lazyMap[routing.LocationName, Results]
+	apis            atomic.Pointer[map[string]*Results] // see CountAPIs
+	prefixes        prefixSet
+	marked          atomic.Pointer[time.Time] // see MarkOpen
 }
 
 // Profile returns the counters of a profile, and creates them if necessary.
@@ -44,7 +44,6 @@ func (p *Profile) Count(r *Request) {
 	p.clients.count(r)
 	switch r.Outcome {
 	case OutcomeHere:
-		p.served.Add(1)
 	case OutcomeRelayed:
 		p.relayed.Add(1)
 	default:
@@ -64,9 +63,26 @@ func (s *Recorder) ProfileCounts(name routing.ProfileName, detailed bool) Profil
 	if p == nil {
 		return ProfileCounts{}
 	}
-	out := ProfileCounts{Errors: p.errors.Load(), Served: p.served.Load(), Relayed: p.relayed.Load(), ClientCounts: p.clients.snapshot()}
+	out := ProfileCounts{Errors: p.errors.Load(), Relayed: p.relayed.Load(), ClientCounts: p.clients.snapshot()}
 	if detailed {
 		out.Latency, out.Late = p.latency.snapshot(), p.late.snapshot()
 	}
 	return out
+}
+
+// Latency returns only the Latency of a profile's counters.
+func (s *Recorder) Latency(name routing.ProfileName) Histogram {
+	if p := s.profiles.find(name); p != nil {
+		return p.latency.snapshot()
+	}
+	return Histogram{}
+}
+
+// AllProfiles returns the gateway's counters in the form of those of a profile.
+func (c Counts) AllProfiles() ProfileCounts {
+	here, relayed := c.Outcomes[OutcomeHere], c.Outcomes[OutcomeRelayed]
+	return ProfileCounts{
+		ClientCounts: c.Clients, Relayed: relayed.Requests, Errors: here.Errors + relayed.Errors,
+		Latency: here.Latency.Plus(relayed.Latency), Late: c.Late,
+	}
 }

@@ -71,6 +71,7 @@ func (s *clientStats) count(r *Request) {
 	switch {
 	case r.Status/100 == 4 && !cancelled:
 		s.rejected.Add(1)
+	case r.Reason == reasonMaintenance: // the page is intended
 	case r.Outcome == OutcomeRefused:
 		s.refused.Add(1)
 	case r.Aborted, cancelled:

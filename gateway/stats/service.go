@@ -6,8 +6,12 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"meridian/internal/scrape"
 	"meridian/routing/outlier"
 )
+
+// reasonMaintenance is the reason of a request that gets the maintenance page.
+const reasonMaintenance = "maintenance"
 
 // clientResult is how a request ended for its client. The recording rules compute availability from it.
 type clientResult uint8
@@ -28,7 +32,7 @@ func (r clientResult) String() string {
 
 func clientResultOf(r *Request, reason string) clientResult {
 	switch {
-	case reason == "maintenance":
+	case reason == reasonMaintenance:
 		return resultMaintenance
 	case reason == "drill_loss":
 		return resultDrill
@@ -76,7 +80,9 @@ func (p *Profile) CountResponse(r *Request, reason string) {
 }
 
 // collect exports nothing for a service without requests.
-func (s *responses) collect(out chan<- prometheus.Metric, requests, seconds *prometheus.Desc, profile, location string) {
+func (s *responses) collect(
+	out chan<- prometheus.Metric, requests scrape.Metric, seconds *prometheus.Desc, profile, location string,
+) {
 	var counts [numClasses][numClientResults]uint64
 	total := uint64(0)
 	for class := range numClasses {
@@ -91,8 +97,7 @@ func (s *responses) collect(out chan<- prometheus.Metric, requests, seconds *pro
 	for class := range numClasses {
 		for result := range numClientResults {
 			if n := counts[class][result]; n > 0 || isUsual(class, result) {
-				out <- prometheus.MustNewConstMetric(requests, prometheus.CounterValue, float64(n),
-					profile, location, className(class), result.String())
+				out <- requests(float64(n), profile, location, className(class), result.String())
 			}
 		}
 	}

@@ -79,3 +79,13 @@ func TestLatencyBoundsAreExact(t *testing.T) {
 		t.Errorf("-want +got:\n%s", diff)
 	}
 }
+
+func TestMaintenancePageIsNoRefusal(t *testing.T) {
+	s := New()
+	for _, reason := range []string{reasonMaintenance, "no_usable_backend"} {
+		s.Count(&Request{Outcome: OutcomeRefused, Reason: reason, Status: 503})
+	}
+	if got, want := s.Counts().Clients, (ClientCounts{Requests: 2, Refused: 1}); got != want {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+}

@@ -159,4 +159,7 @@ func TestSeriesAreBounded(t *testing.T) {
 	if n := len(*s.current.Load()); n > maxSeries+1 || sum != 8*maxSeries {
 		t.Errorf("got %d series with %d requests, want at most %d with %d", n, sum, maxSeries+1, 8*maxSeries)
 	}
+	if n := testing.AllocsPerRun(10, func() { s.get(seriesKey{"west", "beyond the limit"}) }); n > 0 {
+		t.Errorf("a request beyond the limit: got %v allocations, want 0", n)
+	}
 }

@@ -70,14 +70,13 @@ func conditionsOf(n ast.Node) (out []ast.Expr) {
 }
 
 func addKinds(kinds map[string]bool, inputs map[string]string, condition ast.Expr) {
-	ast.Inspect(condition, func(n ast.Node) bool {
+	for n := range ast.Preorder(condition) {
 		for _, name := range namesOf(n) {
 			if kind := inputs[name]; kind != "" {
 				kinds[kind] = true
 			}
 		}
-		return true
-	})
+	}
 }
 
 // namesOf returns the keys of inputsOfAssessment that an expression may have.

@@ -13,16 +13,11 @@ const catalogueDir = "internal/catalogue"
 // checkCodes checks that no function that creates a problem or an event is given a string literal
 // as its code.
 func checkCodes(t *Tree) (out []Finding) {
-	for _, f := range t.Product() {
-		if !strings.HasPrefix(f.Dir, "node") && !strings.HasPrefix(f.Dir, "admin") {
-			continue
+	exempt := func(f *File) bool { return !strings.HasPrefix(f.Dir, "node") && !strings.HasPrefix(f.Dir, "admin") }
+	for f, n := range nodes(slices.DeleteFunc(t.Product(), exempt)) {
+		if code, ok := codeOf(n).(*ast.BasicLit); ok && code.Kind == token.STRING && isCode(code.Value) {
+			out = append(out, t.at(f, code.Pos(), "the code %s must be a constant from %s", code.Value, catalogueDir))
 		}
-		ast.Inspect(f.AST, func(n ast.Node) bool {
-			if code, ok := codeOf(n).(*ast.BasicLit); ok && code.Kind == token.STRING && isCode(code.Value) {
-				out = append(out, t.at(f, code.Pos(), "the code %s must be a constant from %s", code.Value, catalogueDir))
-			}
-			return true
-		})
 	}
 	return out
 }

@@ -3,17 +3,10 @@ package arch
 import (
 	"go/ast"
 	"slices"
-	"strconv"
 	"strings"
 )
 
-func importPath(spec *ast.ImportSpec) string {
-	p, err := strconv.Unquote(spec.Path.Value)
-	if err != nil {
-		return spec.Path.Value
-	}
-	return p
-}
+func importPath(spec *ast.ImportSpec) string { return strings.Trim(spec.Path.Value, "\"`") }
 
 // ours returns the folder of an import of this module.
 func ours(importPath string) (dir string, ok bool) {
@@ -71,10 +64,16 @@ func admits(dir, target string) bool {
 	return to.only == "" || related(dir, target) || slices.Contains(strings.Fields(to.only), component(dir))
 }
 
-// impure returns the packages of the standard library that a pure package must
-// not import.
-func impure() []string {
-	return []string{"os", "net", "log", "log/slog", "sync", "sync/atomic", "math/rand", "math/rand/v2", "crypto/rand", "time", "context", "syscall", "unsafe"}
+// impure reports whether a pure package in dir must not import a package of the standard library.
+func impure(dir, p string) bool {
+	switch p {
+	case "time": // allowed for time.Time and time.Duration as arguments, but the times of routing are seconds in a plan
+		return dir == "routing"
+	case "os", "net", "log", "log/slog", "sync", "sync/atomic", "math/rand", "math/rand/v2", "crypto/rand",
+		"context", "syscall", "unsafe":
+		return true
+	}
+	return strings.HasPrefix(p, "os/") || strings.HasPrefix(p, "net/") && p != "net/netip"
 }
 
 func checkPure(t *Tree) []Finding {
@@ -85,15 +84,10 @@ func checkPure(t *Tree) []Finding {
 			continue
 		}
 		for _, spec := range f.AST.Imports {
-			p := importPath(spec)
-			if slices.Contains(impure(), p) && !pureTime(f.Dir, p) || strings.HasPrefix(p, "os/") || strings.HasPrefix(p, "net/") && p != "net/netip" {
+			if p := importPath(spec); impure(f.Dir, p) {
 				out = append(out, t.at(f, spec.Pos(), "%s is pure and imports %q", f.Dir, p))
 			}
 		}
 	}
 	return out
 }
-
-// pureTime reports whether a pure package may import time, for time.Time and
-// time.Duration as arguments. routing may not: its times are seconds in a plan.
-func pureTime(dir, p string) bool { return p == "time" && dir != "routing" }

@@ -39,12 +39,13 @@ func layers() []layer {
 		{path: "internal/loglimit"},
 		{path: "routing/outlier", allow: []string{"internal/success"}},
 		{path: "internal/success", pure: true},
-		{path: "internal/panics"}, // every package that is not pure may import this and the next six
+		{path: "internal/panics"}, // every package that is not pure may import this and the next seven
 		{path: "internal/await"},
 		{path: "internal/random"},
 		{path: "internal/redact"},
 		{path: "internal/backoff"},
 		{path: "internal/lru"},
+		{path: "internal/scrape"},
 		{path: "internal/filewatch", allow: []string{"internal/text/textfile"}},
 		{path: "internal/subprocess"},
 		{path: "internal/storage/..."},
@@ -60,9 +61,13 @@ func layers() []layer {
 		{path: "healthprobe/...", allow: words},
 		{path: "dnsserver", allow: []string{"internal/network/arrivals", "internal/network/fdlimit", "routing", "internal/network/dnswire", "internal/network/udp", "internal/loglimit"}},
 		{path: "dnsserver/...", allow: []string{"routing", "internal/network/dnswire"}},
-		{path: "gateway", allow: []string{"internal/network/arrivals", "routing", "internal/bufpool", "routing/outlier"}},
+		{path: "gateway", allow: []string{
+			"internal/network/arrivals", "internal/network/rawio", "internal/network/tlsclient", "routing",
+			"internal/bufpool", "routing/outlier",
+		}},
 		{path: "gateway/accesslog", allow: []string{"internal/bufpool"}},
 		{path: "gateway/clientconn", allow: []string{"internal/bufpool", "internal/network/arrivals", "internal/network/rawio"}},
+		{path: "gateway/peerlink", allow: []string{"internal/network/rawio"}},
 		{path: "gateway/repeat", allow: []string{"routing/outlier"}},
 		{path: "gateway/servercert", allow: []string{"internal/certfile"}},
 		{path: "gateway/stats", allow: []string{"routing", "routing/outlier", "internal/success"}},
@@ -78,13 +83,24 @@ func layers() []layer {
 		{path: "gateway/record", allow: []string{"routing", "routing/outlier"}},
 		{path: "gateway/pipeline", allow: []string{"routing", "internal/bufpool", "internal/loglimit"}},
 		{path: "gateway/policy", allow: []string{"routing", "internal/text/escape", "internal/text/shorten"}},
-		{path: "gateway/backend", allow: []string{"routing", "routing/outlier", "internal/network/tcp", "internal/network/tlsclient"}},
+		{path: "gateway/backend", allow: []string{"routing", "routing/outlier", "internal/network/rawio", "internal/network/tcp", "internal/network/tlsclient"}},
 		{path: "gateway/sampling", allow: []string{"internal/network/tcp"}},
-		{path: "gateway/l4", allow: []string{"internal/network/tcp", "internal/network/udp", "internal/bufpool"}},
-		{path: "cluster", allow: []string{"internal/network/tcp", "internal/loglimit"}},
+		{path: "gateway/l4", allow: []string{"internal/network/rawio", "internal/network/tcp", "internal/network/udp", "internal/bufpool"}},
+		{path: "cluster", allow: []string{"internal/network/rawio", "internal/network/tcp", "internal/loglimit"}},
 		{path: "cluster/..."},
-		{path: "internal/drill", allow: []string{"healthprobe", "routing", "cluster/intent", "internal/success", "internal/text/calendar"}},
-		{path: "configs", allow: []string{"gateway/clientrules", "routing", "internal/text/textfile", "internal/text/duration", "internal/text/calendar", "internal/network/dnswire", "dnsserver/dnsconfig", "routing/geo", "healthprobe", "internal/drill", "internal/autoscale", "internal/autoscale/driver", "gateway/gatewayconfig", "gateway/policy", "gateway/pipeline", "gateway/backend", "gateway/backend/breaker", "gateway/mtls", "internal/certfile", "gateway/policy/identity", "gateway/policy/subscription"}},
+		{path: "internal/playbook", allow: words, pure: true},
+		{path: "internal/drill", allow: []string{
+			"internal/playbook", "healthprobe", "routing", "cluster/intent", "internal/success",
+			"internal/text/calendar",
+		}},
+		{path: "configs", allow: []string{
+			"internal/playbook", "gateway/clientrules", "routing", "internal/text/textfile",
+			"internal/text/duration", "internal/text/calendar", "internal/network/dnswire", "dnsserver/dnsconfig",
+			"routing/geo", "healthprobe", "internal/drill", "internal/autoscale", "internal/autoscale/driver",
+			"gateway/gatewayconfig", "gateway/policy", "gateway/pipeline", "gateway/backend",
+			"gateway/backend/breaker", "gateway/mtls", "internal/certfile", "gateway/policy/identity",
+			"gateway/policy/subscription",
+		}},
 		{path: "configs/importing/route53", allow: []string{"configs/importing", "routing", "routing/geo", "internal/network/dnswire", "internal/text/textfile", "internal/text/shorten"}},
 		{path: "configs/...", allow: []string{"configs/importing/route53", "configs/importing", "routing", "internal/network/dnswire", "gateway/policy", "internal/autoscale", "internal/text/textfile", "internal/text/escape", "internal/text/shorten"}},
 		{path: "configs/importing", allow: []string{"internal/text/escape", "internal/text/shorten"}},
@@ -212,7 +228,7 @@ func isTestSupport(dir string) bool {
 func (l layer) mayImport(dir, target string) bool {
 	if slices.Contains([]string{
 		"internal/panics", "internal/await", "internal/random", "internal/redact", "internal/backoff", "internal/lru",
-		"internal/filewatch",
+		"internal/scrape", "internal/filewatch",
 	}, target) {
 		return !l.pure
 	}

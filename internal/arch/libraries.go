@@ -109,6 +109,7 @@ func checkLibraries(t *Tree) []Finding {
 // foreign returns what is wrong with f importing p, or "".
 func foreign(f *File, p string) string {
 	l, known := libraryOf(p)
+	row, _ := layerOf(f.Dir)
 	support := f.Test || isTestSupport(f.Dir)
 	switch {
 	case !known:
@@ -117,19 +118,12 @@ func foreign(f *File, p string) string {
 		return ""
 	case l.tests:
 		return "only tests may"
-	case l.in == "*":
-		return impureOnly(f)
-	case slices.Contains(strings.Fields(l.in), component(f.Dir)), slices.Contains(strings.Fields(l.in), f.Dir):
+	case l.in == "*" && row.pure && !f.Test:
+		return "the package is pure"
+	case l.in == "*", slices.Contains(strings.Fields(l.in), component(f.Dir)), slices.Contains(strings.Fields(l.in), f.Dir):
 		return ""
 	case f.Test && component(f.Dir) == "e2e":
 		return ""
 	}
 	return "only " + strings.ReplaceAll(l.in, " ", ", ") + " may"
-}
-
-func impureOnly(f *File) string {
-	if row, ok := layerOf(f.Dir); ok && row.pure && !f.Test {
-		return "the package is pure"
-	}
-	return ""
 }

@@ -44,12 +44,13 @@ func checkComponents(t *Tree) []Finding {
 		}
 	}
 	mains := mainTypes(t)
-	for _, f := range t.Product() {
-		if f.Dir != "node" && !underNode(f.Dir) {
+	for f, n := range nodes(nodeFiles(t)) {
+		s, ok := n.(*ast.StructType)
+		if !ok {
 			continue
 		}
-		for _, field := range embeddedFields(f.AST) {
-			if name := selector(withoutPointer(field.Type)); mains[name] {
+		for _, field := range s.Fields.List {
+			if name := selector(withoutPointer(field.Type)); len(field.Names) == 0 && mains[name] {
 				out = append(out, t.at(f, field.Pos(), "a struct embeds %s", name))
 			}
 		}
@@ -60,8 +61,8 @@ func checkComponents(t *Tree) []Finding {
 // mainTypes returns the main types of the packages under node, as "package.Type".
 func mainTypes(t *Tree) map[string]bool {
 	out := map[string]bool{}
-	for f, decl := range decls(t.Product()) {
-		fn, ok := decl.(*ast.FuncDecl)
+	for f, n := range nodes(nodeFiles(t)) {
+		fn, ok := n.(*ast.FuncDecl)
 		if !ok || !underNode(f.Dir) || fn.Recv != nil || fn.Type.Results == nil {
 			continue
 		}
@@ -73,18 +74,9 @@ func mainTypes(t *Tree) map[string]bool {
 	return out
 }
 
-// embeddedFields returns the embedded fields of all structs in a file.
-func embeddedFields(file *ast.File) (out []*ast.Field) {
-	for n := range ast.Preorder(file) {
-		if s, ok := n.(*ast.StructType); ok {
-			for _, field := range s.Fields.List {
-				if len(field.Names) == 0 {
-					out = append(out, field)
-				}
-			}
-		}
-	}
-	return out
+// nodeFiles returns the product's files in node and below.
+func nodeFiles(t *Tree) []*File {
+	return slices.DeleteFunc(t.Product(), func(f *File) bool { return f.Dir != "node" && !underNode(f.Dir) })
 }
 
 func withoutPointer(e ast.Expr) ast.Expr {
@@ -96,14 +88,9 @@ func withoutPointer(e ast.Expr) ast.Expr {
 
 // checkCalls checks that only package rpc deals with the untyped handlers of calls between nodes.
 func checkCalls(t *Tree) (out []Finding) {
-	for _, f := range t.Product() {
-		if f.Dir != "node" && !underNode(f.Dir) || f.Dir == "node/base/members/rpc" {
-			continue
-		}
-		for n := range ast.Preorder(f.AST) {
-			if e, ok := n.(*ast.SelectorExpr); ok && selector(e) == "cluster.Handler" {
-				out = append(out, t.at(f, e.Pos(), "uses cluster.Handler"))
-			}
+	for f, n := range nodes(nodeFiles(t)) {
+		if selector(n) == "cluster.Handler" && f.Dir != "node/base/members/rpc" {
+			out = append(out, t.at(f, n.Pos(), "uses cluster.Handler"))
 		}
 	}
 	return out

@@ -3,34 +3,29 @@ package arch
 import (
 	"go/ast"
 	"go/token"
-	"iter"
 	"slices"
 	"strings"
 )
 
-func checkVars(t *Tree) []Finding {
-	var out []Finding
-	for f, decl := range decls(t.Product()) {
-		gen, ok := decl.(*ast.GenDecl)
-		if !ok || gen.Tok != token.VAR {
-			continue
-		}
-		for _, spec := range gen.Specs {
-			out = append(out, t.vars(f, gen, spec.(*ast.ValueSpec))...)
+func checkVars(t *Tree) (out []Finding) {
+	for _, f := range t.Product() {
+		for _, decl := range f.AST.Decls {
+			if gen, ok := decl.(*ast.GenDecl); ok && gen.Tok == token.VAR {
+				out = append(out, t.vars(f, gen)...)
+			}
 		}
 	}
 	return out
 }
 
-// vars returns the names of spec that may not be package variables.
-func (t *Tree) vars(f *File, gen *ast.GenDecl, spec *ast.ValueSpec) []Finding {
-	if embedded(gen.Doc) || embedded(spec.Doc) {
-		return nil
-	}
-	var out []Finding
-	for i, name := range spec.Names {
-		if !sentinel(name.Name, spec, i) && !stamped(f, name.Name) {
-			out = append(out, t.at(f, name.Pos(), "package variable %s", name.Name))
+// vars returns the names in a declaration that may not be package variables.
+func (t *Tree) vars(f *File, gen *ast.GenDecl) (out []Finding) {
+	for _, s := range gen.Specs {
+		spec := s.(*ast.ValueSpec)
+		for i, name := range spec.Names {
+			if !embedded(gen.Doc) && !embedded(spec.Doc) && !sentinel(name.Name, spec, i) && !stamped(f, name.Name) {
+				out = append(out, t.at(f, name.Pos(), "package variable %s", name.Name))
+			}
 		}
 	}
 	return out
@@ -56,17 +51,4 @@ func sentinel(name string, spec *ast.ValueSpec, i int) bool {
 	}
 	call, ok := spec.Values[i].(*ast.CallExpr)
 	return ok && (selector(call.Fun) == "errors.New" || selector(call.Fun) == "fmt.Errorf")
-}
-
-// decls yields the declarations at the top of files, in order.
-func decls(files []*File) iter.Seq2[*File, ast.Decl] {
-	return func(yield func(*File, ast.Decl) bool) {
-		for _, f := range files {
-			for _, decl := range f.AST.Decls {
-				if !yield(f, decl) {
-					return
-				}
-			}
-		}
-	}
 }

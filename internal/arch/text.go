@@ -26,18 +26,14 @@ func checkLater(t *Tree) []Finding {
 
 // checkSleep allows a test to sleep only in files that use synctest bubbles,
 // where sleeping advances the fake clock and takes no time.
-func checkSleep(t *Tree) []Finding {
-	var out []Finding
-	for _, f := range t.Files {
-		if !f.Test || imports(f, "testing/synctest") || imports(f, "meridian/internal/testing/clocktest") {
-			continue
+func checkSleep(t *Tree) (out []Finding) {
+	exempt := func(f *File) bool {
+		return !f.Test || imports(f, "testing/synctest") || imports(f, "meridian/internal/testing/clocktest")
+	}
+	for f, n := range nodes(slices.DeleteFunc(slices.Clone(t.Files), exempt)) {
+		if selector(n) == "time.Sleep" {
+			out = append(out, t.at(f, n.Pos(), "time.Sleep outside of a bubble"))
 		}
-		ast.Inspect(f.AST, func(n ast.Node) bool {
-			if selector(n) == "time.Sleep" {
-				out = append(out, t.at(f, n.Pos(), "time.Sleep outside of a bubble"))
-			}
-			return true
-		})
 	}
 	return out
 }
@@ -82,34 +78,22 @@ func written() []string {
 
 // checkInstants allows times to be converted to numbers only in the files that
 // written lists.
-func checkInstants(t *Tree) []Finding {
-	var out []Finding
-	for _, f := range t.Files {
-		if f.Test || slices.Contains(written(), f.Path) || slices.Contains([]string{"e2e/bench", "cmd/meridian/demo"}, component(f.Dir)) {
+func checkInstants(t *Tree) (out []Finding) {
+	exempt := func(f *File) bool {
+		return f.Test || slices.Contains(written(), f.Path) ||
+			slices.Contains([]string{"e2e/bench", "cmd/meridian/demo"}, component(f.Dir))
+	}
+	for f, n := range nodes(slices.DeleteFunc(slices.Clone(t.Files), exempt)) {
+		call, ok := n.(*ast.CallExpr)
+		if !ok || len(call.Args) > 0 { // time.Unix, which has arguments, is the inverse
 			continue
 		}
-		ast.Inspect(f.AST, func(n ast.Node) bool {
-			if s := numbered(n); s != nil {
-				out = append(out, t.at(f, s.Pos(), "%s makes a number of an instant", s.Name))
-			}
-			return true
-		})
+		s, ok := call.Fun.(*ast.SelectorExpr)
+		if ok && slices.Contains([]string{"Unix", "UnixMilli", "UnixMicro", "UnixNano"}, s.Sel.Name) {
+			out = append(out, t.at(f, s.Sel.Pos(), "%s makes a number of an instant", s.Sel.Name))
+		}
 	}
 	return out
-}
-
-// numbered returns the method with which a call converts a time to a number;
-// nil if it does not. time.Unix, which has arguments, is the inverse.
-func numbered(n ast.Node) *ast.Ident {
-	call, ok := n.(*ast.CallExpr)
-	if !ok || len(call.Args) > 0 {
-		return nil
-	}
-	s, ok := call.Fun.(*ast.SelectorExpr)
-	if !ok || !slices.Contains([]string{"Unix", "UnixMilli", "UnixMicro", "UnixNano"}, s.Sel.Name) {
-		return nil
-	}
-	return s.Sel
 }
 
 func imports(f *File, p string) bool {

@@ -3,10 +3,10 @@ package arch
 import (
 	"fmt"
 	"go/ast"
-	"go/build/constraint"
 	"go/parser"
 	"go/token"
 	"io/fs"
+	"iter"
 	"path"
 	"slices"
 	"strings"
@@ -45,8 +45,7 @@ type Text struct {
 const textLimit = 1 << 20
 
 // Load parses the module at the root of fsys. It skips hidden folders,
-// testdata, other modules, and files that no build includes (tags ignore and
-// deps).
+// testdata and other modules.
 func Load(fsys fs.FS) (*Tree, error) {
 	t := &Tree{Fset: token.NewFileSet(), root: fsys}
 	err := fs.WalkDir(fsys, ".", func(p string, d fs.DirEntry, err error) error {
@@ -60,11 +59,6 @@ func Load(fsys fs.FS) (*Tree, error) {
 	})
 	if err != nil {
 		return nil, fmt.Errorf("reading the source: %w", err)
-	}
-	for _, f := range t.Files {
-		if !slices.Contains(t.Dirs, f.Dir) {
-			t.Dirs = append(t.Dirs, f.Dir)
-		}
 	}
 	return t, nil
 }
@@ -111,12 +105,12 @@ func (t *Tree) addGo(p string, data []byte) error {
 	if err != nil {
 		return err
 	}
-	if neverBuilt(file) {
-		return nil
-	}
 	dir := path.Dir(p)
 	if dir == "." {
 		dir = ""
+	}
+	if !slices.Contains(t.Dirs, dir) {
+		t.Dirs = append(t.Dirs, dir)
 	}
 	t.Files = append(t.Files, &File{
 		Path:      p,
@@ -129,32 +123,24 @@ func (t *Tree) addGo(p string, data []byte) error {
 	return nil
 }
 
-// neverBuilt reports whether the file's build constraint is a single tag that
-// no build of the product sets.
-func neverBuilt(file *ast.File) bool {
-	for _, group := range file.Comments {
-		if group.Pos() > file.Package {
-			return false
-		}
-		for _, c := range group.List {
-			expr, err := constraint.Parse(c.Text)
-			if err != nil {
-				continue
-			}
-			tag, ok := expr.(*constraint.TagExpr)
-			return ok && (tag.Tag == "ignore" || tag.Tag == "deps")
-		}
-	}
-	return false
-}
-
 // Product returns the files that are written by hand and are part of a program.
 func (t *Tree) Product() []*File {
 	return slices.DeleteFunc(slices.Clone(t.Files), func(f *File) bool { return f.Test || f.Generated })
 }
 
-func (t *Tree) line(pos token.Pos) int { return t.Fset.Position(pos).Line }
-
 func (t *Tree) at(f *File, pos token.Pos, format string, args ...any) Finding {
-	return Finding{Path: f.Path, Line: t.line(pos), What: fmt.Sprintf(format, args...)}
+	return Finding{Path: f.Path, Line: t.Fset.Position(pos).Line, What: fmt.Sprintf(format, args...)}
+}
+
+// nodes yields the syntax nodes of files, in order.
+func nodes(files []*File) iter.Seq2[*File, ast.Node] {
+	return func(yield func(*File, ast.Node) bool) {
+		for _, f := range files {
+			for n := range ast.Preorder(f.AST) {
+				if !yield(f, n) {
+					return
+				}
+			}
+		}
+	}
 }

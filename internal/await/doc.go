@@ -1,2 +1,2 @@
-// Package await waits for channels and goroutines, and wakes goroutines that are waiting.
+// Package await waits for channels, goroutines and cancellations, and wakes goroutines that are waiting.
 package await

@@ -26,9 +26,11 @@ const (
 	CheckEmptyPool    = "emptyPool"
 	CheckStored       = "stored"
 	CheckAlive        = "alive"
+	CheckPromotion    = "promotion"
 
 	CheckLocation        = "location"
 	CheckOtherDrill      = "otherDrill"
+	CheckPlaybook        = "playbook"
 	CheckCapacity        = "capacity"
 	CheckRemainingHealth = "remainingHealth"
 	CheckBlockingSignal  = "blockingSignal"
@@ -128,9 +130,10 @@ func Checks() []Check {
 				"is a rollback to the primary's active plan",
 		},
 
-		{Name: CheckDegraded, Scope: OfCommand, ForTeams: true, Finds: "enables a location that is down"},
+		{Name: CheckDegraded, Scope: OfCommand, ForTeams: true, Finds: "enables a location that is down, or where a service fails"},
 		{Name: CheckRelay, Scope: OfCommand, Finds: "disables a location whose gateways cannot relay late requests"},
 		{Name: CheckEmptyPool, Scope: OfCommand, ForTeams: true, Finds: "disables the last enabled member of a pool"},
+		{Name: CheckPromotion, Scope: OfCommand, Finds: "could overtake the webhook of a [playbook](playbooks.md#when-a-run-stops)"},
 		{Name: CheckStored, Scope: OfCommand, Finds: "cannot be saved to the disk"},
 		{Name: CheckAlive, Scope: OfCommand, Finds: "forgets a node that is running"},
 		{Name: CheckMajority, Finds: "comes from a primary, or promotes a node, that reaches a minority of three or more locations"},
@@ -138,6 +141,7 @@ func Checks() []Check {
 
 		{Name: CheckLocation, Scope: OfDrill, Finds: "the location is disabled or down already"},
 		{Name: CheckOtherDrill, Scope: OfDrill, Finds: "another drill affects the same clients"},
+		{Name: CheckPlaybook, Scope: OfDrill, Finds: "a step of a [playbook](playbooks.md) would fail"},
 		{Name: CheckRemainingHealth, Scope: OfDrill, Finds: "another location is unhealthy"},
 		{
 			Name: CheckCapacity, Scope: OfDrill,

@@ -114,6 +114,8 @@ const (
 	WarmingUp         = "warming_up"
 	PartlyDrained     = "partly_drained"
 	DrillRunning      = "drill_running"
+	PlaybookRunning   = "playbook_running"
+	PlaybookStopped   = "playbook_stopped"
 
 	Unassigned              = "unassigned"
 	GatewayUnassigned       = "gateway_unassigned"
@@ -184,4 +186,4 @@ const (
 	BeaconCertificateMissing = "beacon_certificate_missing"
 )
 
-const problemCount = 172
+const problemCount = 174

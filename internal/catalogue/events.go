@@ -22,6 +22,7 @@ const (
 	GossipKey             = "gossip_key"
 	LatencyLearnerChanged = "latency_learner_changed"
 	LatencyReset          = "latency_reset"
+	LocationReleased      = "location_released"
 	LocationRemoved       = "location_removed"
 	LocationScaled        = "location_scaled"
 	NodeAlive             = "node_alive"
@@ -40,14 +41,17 @@ const (
 	PlanPublished         = "plan_published"
 	ProfileAvailable      = "profile_available"
 	ProfileBestEffort     = "profile_bestEffort"
+	PlaybookStep          = "playbook_step"
 	ProfileDrill          = "profile_drill"
 	ProfileOff            = "profile_off"
 	RecordDeleted         = "record_deleted"
 	RecordSet             = "record_set"
+	RemovedFromPlan       = "removed_from_plan"
 	ScalingFailed         = "scaling_failed"
 	ScalingMoved          = "scaling_moved"
 	SteeringEnded         = "steering_ended"
 	Switched              = "switched"
+	Switchover            = "switchover"
 	TargetReleased        = "target_released"
 	TargetUp              = "target_up"
 )
@@ -77,6 +81,11 @@ type Event struct {
 // IsFault reports whether the event begins a fault.
 func (e Event) IsFault() bool { return e.EndedBy[0] != "" }
 
+// EndsWith reports whether a later event of the same subject ends the fault.
+func (e Event) EndsWith(kind string) bool {
+	return kind == e.EndedBy[0] || kind == e.EndedBy[1] || kind == RemovedFromPlan
+}
+
 // Events returns all declarations.
 func Events() []Event {
 	all := events()
@@ -94,7 +103,7 @@ func EventOf(kind string) Event {
 	return Event{Kind: kind, Type: Other}
 }
 
-const eventCount = 78
+const eventCount = 82
 
 func events() [eventCount]Event {
 	steeringEnds := [2]string{SteeringEnded, LocationReturning}
@@ -108,6 +117,8 @@ func events() [eventCount]Event {
 		{Kind: ProfileDrill, Type: Change, Series: "tier"},
 		{Kind: ProfileAvailable, Type: Recovery, Series: "tier"},
 		{Kind: ActiveLocationChanged, Type: Change},
+		{Kind: Switchover, Type: Change},
+		{Kind: LocationReleased, Type: Change},
 
 		{Kind: BackendDown, Type: Failure, Series: "health", Paced: true, EndedBy: [2]string{BackendUp}},
 		{Kind: BackendUp, Type: Recovery, Series: "health", Paced: true},
@@ -163,6 +174,7 @@ func events() [eventCount]Event {
 		{Kind: IntentHeld, Type: Change},
 		{Kind: IntentConflict, Type: Change},
 		{Kind: LocationRemoved, Type: Change},
+		{Kind: RemovedFromPlan, Type: Change},
 		{Kind: RecordSet, Type: Other},
 		{Kind: RecordDeleted, Type: Other},
 
@@ -170,6 +182,7 @@ func events() [eventCount]Event {
 		{Kind: DrillBlocked, Type: Change},
 		{Kind: DrillStarted, Type: Change},
 		{Kind: DrillEnded, Type: Change},
+		{Kind: PlaybookStep, Type: Change},
 		{Kind: LocationScaled, Type: Change},
 		{Kind: ScalingMoved, Type: Other},
 		{Kind: ScalingFailed, Type: Failure},

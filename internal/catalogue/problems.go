@@ -379,7 +379,7 @@ func problems() [problemCount]Problem {
 		{
 			Code: BreakerOpen, Severity: Warning, Kind: Gateways,
 			Advice: "A circuit breaker is open, and other members of the pool are available. Run `meridian backend " +
-				"show NAME`.",
+				"show NAME`. It is only information if an operator has set its state.",
 		},
 		{
 			Code: JWTKeysNotSaved, Severity: Warning, Kind: Gateways,
@@ -544,6 +544,14 @@ func problems() [problemCount]Problem {
 			Code: DrillRunning, Severity: Info, Kind: Plans,
 			Advice: "The text gives the location, the effect on its clients and the end time. See `meridian drill " +
 				"status`.",
+		},
+		{
+			Code: PlaybookRunning, Severity: Info, Kind: Plans,
+			Advice: "A [playbook](../operate/playbooks.md) is running, or is waiting for the command in the text.",
+		},
+		{
+			Code: PlaybookStopped, Severity: Warning, Kind: Plans,
+			Advice: "A step or a signal has failed. [Continue or abort the run](../operate/playbooks.md#when-a-run-stops).",
 		},
 
 		{

@@ -105,16 +105,12 @@ func (t *Timeline) comparisons(complete bool, services []recovery) (out []Compar
 		return nil, nil
 	}
 	drilled := all.in(t.Spec.Location)
-	outdated := all.filter(func(l *NodeLog) bool { return !l.HasRejections })
-	for _, l := range outdated.logs {
-		notes = append(notes, fmt.Sprintf("Gateway %s ran a release that does not count rejected and abandoned requests.", l.Node))
-	}
-	if len(outdated.logs) == len(all.logs) || len(drilled.logs) == 0 || len(outdated.in(t.Spec.Location).logs) > 0 {
+	if len(drilled.logs) == 0 {
 		return nil, append(notes, "The drill was not compared with the time before it, because that needs the counts of the drilled location.")
 	}
 	moved := drilled.projected(TotalRequests) * t.Spec.Portion()
 	for _, m := range []Measure{RejectedRequests, AbandonedRequests} {
-		out = append(out, t.compareFailures(m, all.filter(func(l *NodeLog) bool { return l.HasRejections }), moved)...)
+		out = append(out, t.compareFailures(m, all, moved)...)
 	}
 	if all.before(TotalRequests) == 0 {
 		return out, notes

@@ -120,8 +120,6 @@ func TestComparisonLimits(t *testing.T) {
 		want    Verdict
 	}{
 		{"idle", idle, func(*Timeline) {}, NotMeasurable},
-		{"logs of an earlier release", vanishing, func(tl *Timeline) { tl.Nodes[0].HasRejections, tl.Nodes[1].HasRejections = false, false }, Met},
-		{"another location runs an earlier release", vanishing, func(tl *Timeline) { tl.Nodes[0].HasRejections = false }, NotMet},
 		{"a log is missing", vanishing, func(tl *Timeline) { tl.Missing = []string{"north"} }, NotMeasurable},
 		{"no hypothesis", vanishing, func(tl *Timeline) { tl.Spec.Hypothesis = Hypothesis{} }, NoHypothesis},
 		{"clients move to other servers", vanishing, func(tl *Timeline) {

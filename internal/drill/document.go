@@ -61,8 +61,9 @@ func (r *Report) document() document {
 	d.Cover = slices.DeleteFunc([]*table{r.factsTable(), r.targetsTable()}, func(t *table) bool { return len(t.Rows) == 0 })
 	marks := plotMarks([]namedMoment{{"applied", r.LastApplied}, {"detected", r.Detection.Last}, {"restored", r.FirstRestored}})
 	d.Sections = []section{
-		r.hypothesisSection(), r.profilesSection(), r.scalingSection(), r.timesSection(), r.detectionSection(),
-		r.nodesSection(), sharesSection(r.Shares, r.Spec.Context.DNSOnly), answersSection(r.Answers, marks),
+		r.hypothesisSection(), r.profilesSection(), r.changesSection(), r.scalingSection(), r.timesSection(),
+		r.detectionSection(), r.nodesSection(), sharesSection(r.Shares, r.Spec.Context.DNSOnly),
+		answersSection(r.Answers, marks),
 	}
 	if !r.Spec.Context.DNSOnly {
 		d.Sections = append(d.Sections, arrivalsSection(r.Arrivals, marks),
@@ -75,7 +76,9 @@ func (r *Report) document() document {
 
 // Render returns the report as markdown, html or json.
 func (r *Report) Render(format string) (contentType string, body []byte, err error) {
-	return render(r, format)
+	shown := *r
+	shown.Spec.Signals = r.Spec.Signals.public()
+	return render(&shown, format)
 }
 
 func render(report interface{ document() document }, format string) (contentType string, body []byte, err error) {

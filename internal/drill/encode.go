@@ -36,9 +36,11 @@ func (r *Report) Encode() ([]byte, error) {
 func (r *Report) abridged() *Report {
 	out := *r
 	out.Events = r.Events[:min(len(r.Events), keptEvents)]
+	out.Changes = r.Changes[:min(len(r.Changes), keptEvents)]
 	out.Answers, out.Arrivals, out.Failed = r.Answers.only(r.Spec.Location), r.Arrivals.only(r.Spec.Location), r.Failed.only(r.Spec.Location)
 	out.Notes = append(slices.Clone(r.Notes), fmt.Sprintf(
-		"The report exceeded its size limit, so it has only the first %d events and only the curves of the drilled location.", keptEvents))
+		"The report exceeded its size limit, so it has only the first %d events and changes, "+
+			"and only the curves of the drilled location.", keptEvents))
 	if len(r.Profiles) > keptProfiles {
 		out.Profiles = r.Profiles[:keptProfiles]
 		out.Notes = append(out.Notes, fmt.Sprintf("It lists only %d of %d profiles. In all, %d stayed in the location.",

@@ -35,6 +35,20 @@ type Clause struct {
 	How string `json:"how"`
 }
 
+// UnmetLimits describes the claims that were not met or could not be measured. It leaves out those that
+// r.Regressions and r.Clients describe.
+func (r *Report) UnmetLimits() (out []string) {
+	for _, c := range r.Clauses {
+		described := c.Measure == regressionsMeasure || c.Measure == clientsMeasure && c.Verdict == NotMet
+		if c.Verdict != Met && !described {
+			out = append(out, fmt.Sprintf("%q is %s: %s", c.Claim, c.Verdict, cmp.Or(c.Why, c.Measured)))
+		}
+	}
+	return out
+}
+
+const regressionsMeasure, clientsMeasure = "Regressions", "Clients"
+
 // SignalBy returns the actor name to record when the named signal ends a drill.
 func SignalBy(name string) string { return signalBy + name }
 
@@ -73,7 +87,7 @@ func evaluateHypothesis(r *Report) (Verdict, []Clause) {
 	}
 	if worse := r.Regressions(); len(worse) > 0 { // every hypothesis implicitly claims that there is no regression
 		list = append(list, Clause{
-			Measure: "Regressions",
+			Measure: regressionsMeasure,
 			Claim:   "clients are served as well as before the drill", Verdict: NotMet, Measured: strings.Join(worse, "; "), How: comparisonMethod,
 		})
 	}

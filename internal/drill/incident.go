@@ -13,6 +13,8 @@ import (
 )
 
 const (
+	// maxIncidents is the number of the newest incidents that a report describes. It also describes older ones
+	// that have not ended, up to the same number.
 	maxIncidents = 20
 	// incidentDistance is the longest gap between related faults or failed requests that still belong
 	// to the same incident.
@@ -58,6 +60,8 @@ type Fault struct {
 	ChangesDNS bool `json:"-"`
 	// NoAlternative is true if a service was answered with unhealthy endpoints during the fault.
 	NoAlternative bool `json:"-"`
+	// Planned is true if planned work explains the fault. It belongs to no incident, but can explain lost requests.
+	Planned bool `json:"-"`
 	// Hidden is true if the user who requested the report is not allowed to see this fault.
 	Hidden bool `json:"-"`
 }
@@ -68,9 +72,11 @@ type IncidentReport struct {
 	Profile  string               `json:"profile,omitempty"`
 	Location routing.LocationName `json:"location,omitempty"`
 	Impact
-	Incidents []Incident `json:"incidents"`
-	OwnViews  []OwnView  `json:"ownViews,omitempty"`
-	Events    []Event    `json:"events,omitempty"`
+	Incidents []Incident `json:"incidents"` // oldest first
+	// EarlierUntil is set if earlier incidents were left out. A report that ends at that time has them.
+	EarlierUntil Stamp     `json:"earlierUntil,omitempty"`
+	OwnViews     []OwnView `json:"ownViews,omitempty"`
+	Events       []Event   `json:"events,omitempty"`
 	// Actions lists the operator actions, which are the events whose By field is set.
 	Actions []Event  `json:"actions,omitempty"`
 	Notes   []string `json:"notes,omitempty"`
@@ -122,15 +128,7 @@ type ProfileImpact struct {
 func NewIncidentReport(h *History) *IncidentReport {
 	r := &IncidentReport{Period: h.Period, Profile: h.Profile, Location: h.Location, Incidents: []Incident{}}
 	overview := h.Read(h.Period, h.Profile)
-	var losses []attributedLoss
-	for i, window := range h.windows(overview) {
-		if i >= 2*maxIncidents || len(r.Incidents) >= maxIncidents {
-			r.note("The time after %s was not examined for incidents or estimates. Choose a shorter period.", window.From)
-			break
-		}
-		losses = append(losses, r.examine(h, window, overview)...)
-	}
-	r.Impact = h.impact(overview, losses, nil)
+	r.Impact = h.impact(overview, r.findIncidents(h, overview), nil)
 	r.addEvents(h.Events)
 	r.addOwnViews(h)
 	dnsOnly := len(overview.Nodes) > 0 && len(overview.gateways().logs) == 0
@@ -149,24 +147,65 @@ func NewIncidentReport(h *History) *IncidentReport {
 	return r
 }
 
+// findIncidents adds the newest incidents, and returns the estimates of the lost requests.
+func (r *IncidentReport) findIncidents(h *History, overview *Recording) (losses []attributedLoss) {
+	windows, skipped := h.windows(overview), false
+	open := h.faultPeriods(slices.DeleteFunc(slices.Clone(h.Faults), func(f Fault) bool { return !f.isOpen() }))
+	for i, window := range slices.Backward(windows) {
+		if len(windows)-i > 2*maxIncidents { // each window is expensive to read
+			r.EarlierUntil = cmp.Or(r.EarlierUntil, window.To)
+		}
+		if r.EarlierUntil != 0 && (!open.Touch(window) || len(r.Incidents) >= 2*maxIncidents) {
+			skipped = true
+			continue
+		}
+		losses = append(losses, r.examine(h, window, overview)...)
+	}
+	if skipped {
+		r.note("Requests that never reached a gateway were not estimated for all the time before %s.", r.EarlierUntil)
+	}
+	slices.Reverse(r.Incidents)
+	return losses
+}
+
+// admits reports whether there is room for a group, which must be older than those that were added. Incidents that
+// began at the same instant stay together, because the end of a period could not separate them.
+func (r *IncidentReport) admits(g *group) bool {
+	if n := len(r.Incidents); n >= maxIncidents && r.EarlierUntil == 0 {
+		if oldest := r.Incidents[n-1].From; g.From < oldest && oldest > r.From+1 {
+			r.EarlierUntil = oldest - 1
+		}
+	}
+	return r.EarlierUntil == 0 || len(r.Incidents) < 2*maxIncidents && slices.ContainsFunc(g.faults, Fault.isOpen)
+}
+
+func (f Fault) isOpen() bool { return f.Ended == 0 && !f.Planned }
+
+// newest keeps the last n entries of a list, and adds a note if there were more.
+func newest[T any](r *IncidentReport, list []T, n int, name string) []T {
+	if len(list) > n {
+		r.note("There were %d %s, of which the newest %d are shown. To see the others, run: meridian events", len(list), name, n)
+	}
+	return list[max(0, len(list)-n):]
+}
+
 func (r *IncidentReport) note(format string, args ...any) {
 	r.Notes = append(r.Notes, fmt.Sprintf(format, args...))
 }
 
 func (r *IncidentReport) addOwnViews(h *History) {
 	for _, f := range h.OwnViews {
-		if f.Hidden || !r.contains(f.At) || !h.concerns(f) {
+		if f.Hidden || f.Planned || !r.contains(f.At) || !h.concerns(f) {
 			continue
 		}
 		i := slices.IndexFunc(r.OwnViews, func(v OwnView) bool { return slices.Equal(v.Nodes, f.Nodes) && f.At <= v.To+spreadTime })
-		if i < 0 && len(r.OwnViews) < maxIncidents {
+		if i < 0 {
 			i, r.OwnViews = len(r.OwnViews), append(r.OwnViews, OwnView{Period: Period{f.At, f.At}, Nodes: f.Nodes})
 		}
-		if i >= 0 {
-			r.OwnViews[i].To = f.At
-			r.OwnViews[i].Faults++
-		}
+		r.OwnViews[i].To = f.At
+		r.OwnViews[i].Faults++
 	}
+	r.OwnViews = newest(r, r.OwnViews, maxIncidents, "periods in which nodes were cut off")
 }
 
 func (r *IncidentReport) addEvents(events []Event) {
@@ -174,14 +213,11 @@ func (r *IncidentReport) addEvents(events []Event) {
 		if !r.contains(e.At) {
 			continue
 		}
-		if r.Events = append(r.Events, e); e.By != "" && len(r.Actions) < maxEvents {
+		if r.Events = append(r.Events, e); e.By != "" {
 			r.Actions = append(r.Actions, e)
 		}
 	}
-	if len(r.Events) > maxEvents {
-		r.note("There were %d events, of which the first %d are shown.", len(r.Events), maxEvents)
-		r.Events = r.Events[:maxEvents]
-	}
+	r.Events, r.Actions = newest(r, r.Events, maxEvents, "events"), newest(r, r.Actions, maxEvents, "operator actions")
 }
 
 // windows returns the parts of the report's period to search for incidents. overview holds the
@@ -202,7 +238,7 @@ func (h *History) windows(overview *Recording) Periods {
 	return slices.DeleteFunc(found, func(p Period) bool { return p.Length() == 0 }).Merge(0)
 }
 
-// examine finds the incidents in a time window and adds them to the report. It returns the
+// examine finds the incidents in a time window and adds them to the report, newest first. It returns the
 // estimates of the requests that never reached a gateway in that window.
 func (r *IncidentReport) examine(h *History, window Period, counts *Recording) []attributedLoss {
 	if window != h.Period {
@@ -218,10 +254,9 @@ func (r *IncidentReport) examine(h *History, window Period, counts *Recording) [
 	}
 	losses := h.attribute(totals.losses(h.Faults, window))
 	groups := h.groups(window, counts, totals.credible(h.Faults), losses)
-	for _, g := range groups {
-		if len(r.Incidents) == maxIncidents {
-			r.note("Only the first %d incidents are described.", maxIncidents)
-			break
+	for _, g := range slices.Backward(groups) {
+		if !r.admits(g) {
+			continue
 		}
 		concurrent := slices.ContainsFunc(groups, func(other *group) bool { return other != g && other.touches(g.Period) })
 		r.Incidents = append(r.Incidents, h.incident(counts, g, concurrent))
@@ -249,7 +284,7 @@ func (h *History) concerns(f Fault) bool {
 
 func (h *History) faultPeriods(faults []Fault) (out Periods) {
 	for _, f := range faults {
-		if h.concerns(f) {
+		if h.concerns(f) && (!f.Planned || f.Down) {
 			out = append(out, h.periodOf(f))
 		}
 	}

@@ -199,7 +199,7 @@ func crowded(faults []Fault, indexes []int) (out []int) {
 
 // groupFaults combines the faults that have something in common and are close in time.
 func (h *History) groupFaults(faults []Fault) (out []*group) {
-	faults = slices.DeleteFunc(slices.Clone(faults), func(f Fault) bool { return !h.concerns(f) })
+	faults = slices.DeleteFunc(slices.Clone(faults), func(f Fault) bool { return f.Planned || !h.concerns(f) })
 	h.blameAddresses(faults)
 	latest := map[string]*group{}
 	mergedInto := map[*group]*group{}

@@ -2,6 +2,7 @@ package drill
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
@@ -22,6 +23,11 @@ type Incident struct {
 	MoreFaults int                    `json:"moreFaults,omitempty"`
 	// NoAlternative is true if a service had no healthy endpoint to move to, for at least part of the time.
 	NoAlternative bool `json:"noAlternative,omitempty"`
+
+	// MovedTo lists the other locations whose share of the DNS answers rose.
+	MovedTo []routing.LocationName `json:"movedTo,omitempty"`
+	// Service is one of the services that its faults concern.
+	Service string `json:"service,omitempty"`
 
 	Began        Moment `json:"began"`
 	Detected     Moment `json:"detected"`
@@ -65,6 +71,7 @@ func (h *History) incident(counts *Recording, g *group, concurrent bool) Inciden
 	spans := slices.Repeat([]span{{p.From, p.To, true}}, len(t.Nodes))
 	in.Answers, in.Arrivals = t.curves(in.Began, answered, answersMethod), t.curves(in.Began, arrived, arrivalsMethod)
 	in.Failed, in.Shares = t.curves(in.Began, failed, countedMethod), t.shares(spans)
+	in.findDestinations()
 	if h.Profile == "" {
 		in.Latency = t.phases(spans)
 	}
@@ -104,7 +111,20 @@ func (in *Incident) findCause() {
 			services[name] = true
 		}
 	}
-	in.Services = len(services)
+	if in.Services = len(services); in.Services > 0 {
+		in.Service = slices.Min(slices.Collect(maps.Keys(services)))
+	}
+}
+
+func (in *Incident) findDestinations() {
+	const minRise = 1.05 // shares also vary by chance
+	for _, s := range in.Shares {
+		before, _ := s.Answers[0].Share()
+		during, _ := s.Answers[1].Share()
+		if in.FirstChanged.Known && during > before*minRise && !slices.Contains(in.Locations, s.Location) {
+			in.MovedTo = append(in.MovedTo, s.Location)
+		}
+	}
 }
 
 // moment converts a timestamp to a Moment relative to the start of the incident. The how argument

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"meridian/routing"
 )
 
 const (
@@ -20,6 +22,9 @@ func (r *IncidentReport) Render(format string) (contentType string, body []byte,
 
 func (r *IncidentReport) document() document {
 	d := document{Title: "Incident report", Verdict: Verdict(count(len(r.Incidents), "incident")), Lead: r.lead()}
+	if r.EarlierUntil != 0 {
+		d.Verdict = "at least " + d.Verdict
+	}
 	d.Sections = append(d.Sections, r.Failures.section(), r.profilesSection())
 	for i := range r.Incidents {
 		for _, s := range r.Incidents[i].sections(len(r.Incidents) > 1) {
@@ -50,7 +55,10 @@ func (r *IncidentReport) lead() []string {
 		scope += ", in " + r.Location.Label()
 	}
 	out := []string{scope + ".", r.Failures.sentence()}
-	if len(r.Incidents) == 0 {
+	if r.EarlierUntil != 0 {
+		out = append(out, "Only the newest incidents, and those that have not ended, are described. "+
+			"To see earlier ones, run: "+r.earlierCommand())
+	} else if len(r.Incidents) == 0 {
 		out = slices.Insert(out, 1, "No incident was found: the history shows no new fault and no burst of failed requests.")
 	}
 	for i := range r.Incidents {
@@ -64,6 +72,26 @@ func (r *IncidentReport) lead() []string {
 		out = append(out, "The figures may be incomplete; see Limitations.")
 	}
 	return out
+}
+
+// earlierCommand returns the command that reports on the incidents that were left out.
+func (r *IncidentReport) earlierCommand() string {
+	command := fmt.Sprintf("meridian report --since %s --until %s", r.From, r.EarlierUntil)
+	if r.Profile != "" {
+		command += " --profile " + r.Profile
+	}
+	if r.Location != "" {
+		command += " --location " + string(r.Location)
+	}
+	return command
+}
+
+func labels(locations []routing.LocationName) string {
+	var out []string
+	for _, name := range locations {
+		out = append(out, name.Label())
+	}
+	return strings.Join(out, ", ")
 }
 
 func (f FailedRequests) sentence() string {
@@ -83,10 +111,7 @@ func (f FailedRequests) sentence() string {
 func (in *Incident) sentence() string {
 	out := "began at " + in.From.String()
 	if len(in.Locations) > 0 {
-		out += " in " + in.Locations[0].Label()
-		for _, name := range in.Locations[1:] {
-			out += ", " + name.Label()
-		}
+		out += " in " + labels(in.Locations)
 	}
 	if len(in.Faults) > 0 {
 		main := max(0, slices.IndexFunc(in.Faults, func(f Fault) bool { return f.Down && f.At < in.Detected.At+incidentDistance }))
@@ -101,6 +126,9 @@ func (in *Incident) sentence() string {
 		if m.at.Known {
 			out += fmt.Sprintf(". %s after %s", m.name, duration(m.at.After))
 		}
+	}
+	if len(in.MovedTo) > 0 {
+		out += ". Clients were sent to " + labels(in.MovedTo)
 	}
 	if in.NoAlternative {
 		out += ". Some clients could not move while a service had no healthy alternative"
@@ -174,6 +202,10 @@ func (in *Incident) faultsSection() section {
 	}
 	if in.MoreFaults > 0 {
 		s.Text = []string{fmt.Sprintf("The first %d of %d faults are shown.", len(in.Faults), len(in.Faults)+in.MoreFaults)}
+	}
+	if in.Service != "" && in.FirstChanged.Known {
+		s.Text = append(s.Text, fmt.Sprintf("To see what a client was told, run: meridian resolve %s --client ADDRESS --at %s",
+			in.Service, in.FirstChanged.At+oneSecond))
 	}
 	return s
 }

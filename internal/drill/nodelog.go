@@ -8,25 +8,37 @@ import (
 	"net/netip"
 	"slices"
 	"sort"
-	"strconv"
 
 	"meridian/routing"
 )
 
+// Totals holds the counters of a node or of one of its profiles.
+type Totals struct {
+	// Answers counts the node's DNS answers by the location that they contained.
+	Answers map[routing.LocationName]uint64 `json:"answers,omitempty"`
+	// Arrivals counts the requests that clients sent to this node's gateway. It excludes requests
+	// relayed by other gateways.
+	Arrivals uint64 `json:"arrivals,omitempty"`
+	// Relayed counts the requests that were forwarded to another location.
+	Relayed uint64 `json:"relayed,omitempty"`
+	// Refused counts the requests that got a 5xx from the gateway itself, for example because the
+	// location was disabled.
+	Refused uint64 `json:"refused,omitempty"`
+	// Errors counts the served or relayed requests whose client got a 5xx or no response.
+	Errors uint64 `json:"errors,omitempty"`
+	// Rejected counts the requests that got a 4xx or its gRPC equivalent from a gateway or backend.
+	// Like Abandoned, it counts a relayed request at the gateway to which the client sent it.
+	Rejected uint64 `json:"rejected,omitempty"`
+	// Abandoned counts the requests whose client disconnected before the end of the response.
+	Abandoned uint64 `json:"abandoned,omitempty"`
+}
+
 // Sample holds a node's cumulative counts since the start of its log. The first sample is all zero.
-// The fields are documented in the Counts type.
 type Sample struct {
 	At Stamp `json:"at"`
 	// Pinned is true if the sample was taken at a drill event. Downsampling keeps pinned samples.
-	Pinned    bool                            `json:"pinned,omitempty"`
-	Answers   map[routing.LocationName]uint64 `json:"answers,omitempty"`
-	Arrivals  uint64                          `json:"arrivals,omitempty"`
-	Served    uint64                          `json:"served,omitempty"`
-	Relayed   uint64                          `json:"relayed,omitempty"`
-	Refused   uint64                          `json:"refused,omitempty"`
-	Errors    uint64                          `json:"errors,omitempty"`
-	Rejected  uint64                          `json:"rejected,omitempty"`
-	Abandoned uint64                          `json:"abandoned,omitempty"`
+	Pinned bool `json:"pinned,omitempty"`
+	Totals
 	// Late and Latency hold histogram bucket counts. The bucket bounds are in NodeLog.LateBounds
 	// and NodeLog.LatencyBounds.
 	Late    []uint64 `json:"late,omitempty"`
@@ -63,14 +75,8 @@ type NodeLog struct {
 
 	Profiles []ProfileResult `json:"profiles,omitempty"`
 
-	// HasRejections is false in logs of releases that did not count rejected and abandoned
-	// requests.
-	HasRejections bool `json:"hasRejections,omitempty"`
-
 	// Results has the counts of each drilled service, from a minute before the drill until its end.
 	Results map[routing.ProfileName][]resultRow `json:"results,omitempty"`
-	// HasResults is false in logs of releases that did not record them.
-	HasResults bool `json:"hasResults,omitempty"`
 }
 
 // clone copies the log. The maps and slices inside samples are immutable, so they are shared.
@@ -85,84 +91,67 @@ func (l NodeLog) clone() NodeLog {
 // maxCount bounds a counter, so that sums cannot overflow.
 const maxCount = 1 << 53
 
-// Validate checks a log that was read from disk or from another node. It stops at the first invalid
-// list element.
+// Validate checks a log that was read from disk or from another node.
 func (l NodeLog) Validate() error {
 	var p problems
 	p.label("drill", l.Drill)
 	p.add(l.Node == "", "node: must not be empty")
 	p.text("node", l.Node, 256)
-	p.add(!isLocation(l.Location), "location: %q is not a valid location ID", clip(string(l.Location), 80))
-	p.add(!risingBounds(l.LateBounds, MaxBuckets), "lateBounds: must be at most %d non-negative numbers in ascending order", MaxBuckets)
-	p.add(!risingBounds(l.LatencyBounds, MaxBuckets), "latencyBounds: must be at most %d non-negative numbers in ascending order", MaxBuckets)
-	p.add(l.StepMillis < 0 || l.Uncertainty < 0, "stepMillis (%d) and doubtMillis (%d) must not be negative", l.StepMillis, l.Uncertainty)
-	checkLength(&p, "samples", len(l.Samples), maxSamples+maxPinned)
-	checkLength(&p, "marks", len(l.Marks), maxMarks+1)
-	checkLength(&p, "profiles", len(l.Profiles), maxProfiles)
-	checkLength(&p, "networks", len(l.Networks), maxNetworks)
-	if len(p.list) == 0 {
-		l.checkSamples(&p)
-		l.checkResults(&p)
-		checkEach(&p, "marks", l.Marks, Mark.check)
-		checkEach(&p, "profiles", l.Profiles, ProfileResult.check)
-		checkEach(&p, "networks", l.Networks, Network.check)
+	p.add(!isLocation(l.Location), "location: %.80q is not a valid location ID", l.Location)
+	p.add(!risingBounds(l.LateBounds) || !risingBounds(l.LatencyBounds),
+		"the bounds of a histogram must be fewer than %d non-negative numbers in ascending order", MaxBuckets)
+	p.add(l.StepMillis < 0 || l.Uncertainty < 0, "stepMillis and doubtMillis must not be negative")
+	checkList(&p, "samples", l.Samples, maxSamples+maxPinned, l.validSample)
+	checkList(&p, "marks", l.Marks, maxMarks+1, Mark.valid)
+	checkList(&p, "profiles", l.Profiles, maxProfiles, ProfileResult.valid)
+	checkList(&p, "networks", l.Networks, maxNetworks, Network.valid)
+	p.add(!rising(l.Samples, Sample.follows), "samples: a time or a counter has decreased, or is too large")
+	for name, rows := range l.Results {
+		follows := func(row, before resultRow) bool { return grew(row[:], before[:]) }
+		if !validText(string(name), maxProfileName) || !rising(rows, follows) {
+			p.add(true, "results: the name or the counts of %.80q are invalid", name)
+			break
+		}
 	}
 	return p.err()
 }
 
-func checkLength(p *problems, field string, n, limit int) {
-	p.add(n > limit, "%s: has %d entries, but must have at most %d", field, n, limit)
+// checkList checks the length of a list, and reports its first invalid element.
+func checkList[T any](p *problems, field string, list []T, limit int, valid func(T) bool) {
+	p.add(len(list) > limit, "%s: has %d entries, but must have at most %d", field, len(list), limit)
+	i := slices.IndexFunc(list, func(e T) bool { return !valid(e) })
+	p.add(i >= 0, "%s[%d]: is invalid", field, i)
 }
 
-// checkEach validates the elements of list with check, and stops at the first problem. field is the
-// list's name in error messages.
-func checkEach[T any](p *problems, field string, list []T, check func(T, *problems, string)) {
-	for i, e := range list {
-		check(e, p, field+"["+strconv.Itoa(i)+"]")
-		if len(p.list) > 0 {
-			return
-		}
-	}
-}
-
-func (l NodeLog) checkSamples(p *problems) {
-	var last Sample
-	for i, s := range l.Samples {
-		at := "samples[" + strconv.Itoa(i) + "]"
-		p.add(!s.At.valid() || s.At < last.At, "%s.at: %d is out of range or earlier than the previous sample (%d)", at, s.At, last.At)
-		p.add(len(s.Late) > len(l.LateBounds)+1 || len(s.Latency) > len(l.LatencyBounds)+1, "%s: has more histogram buckets than the bounds allow", at)
-		p.add(len(s.Answers) > maxAnswers, "%s.answers: has %d locations, but must have at most %d", at, len(s.Answers), maxAnswers)
-		p.add(!s.atLeast(last), "%s: a counter has decreased or exceeds %d", at, int64(maxCount))
-		if len(p.list) > 0 {
-			return
-		}
-		last = s
-	}
-}
-
-// atLeast reports whether every counter of s is at least as large as in the earlier sample, and no
-// larger than maxCount.
-func (s Sample) atLeast(before Sample) bool {
-	return grew(s.scalars(), before.scalars()) && grewAnswers(s.Answers, before.Answers) &&
-		grew(s.Late, before.Late) && grew(s.Latency, before.Latency)
-}
-
-func (s Sample) scalars() []uint64 {
-	return []uint64{s.Arrivals, s.Served, s.Relayed, s.Refused, s.Errors, s.Rejected, s.Abandoned}
-}
-
-func grewAnswers(now, before map[routing.LocationName]uint64) bool {
-	for name, n := range now {
-		if !isLocation(name) || n < before[name] || n > maxCount {
+// rising reports whether each element of a list may follow the previous one, and the first one a zero value.
+func rising[T any](list []T, follows func(next, before T) bool) bool {
+	var before T
+	for _, next := range list {
+		if !follows(next, before) {
 			return false
 		}
-	}
-	for name := range before {
-		if _, kept := now[name]; !kept {
-			return false
-		}
+		before = next
 	}
 	return true
+}
+
+func (l NodeLog) validSample(s Sample) bool {
+	for name := range s.Answers {
+		if !isLocation(name) {
+			return false
+		}
+	}
+	return s.At.valid() && len(s.Late) <= len(l.LateBounds)+1 && len(s.Latency) <= len(l.LatencyBounds)+1
+}
+
+// follows reports whether the time and every counter of s are at least those of an earlier sample.
+func (s Sample) follows(before Sample) bool {
+	valid := s.At >= before.At
+	s.combine(before, func(now, before uint64) uint64 {
+		valid = valid && before <= now && now <= maxCount
+		return 0
+	})
+	return valid
 }
 
 func grew(now, before []uint64) bool {
@@ -177,21 +166,18 @@ func grew(now, before []uint64) bool {
 	return true
 }
 
-func (m Mark) check(p *problems, at string) {
-	p.add(!m.At.valid(), "%s.at: %d is out of range", at, m.At)
-	p.add(!m.Kind.known(), "%s.kind: %q is not a known kind of event", at, clip(string(m.Kind), 80))
-	p.add(m.Location != "" && !isLocation(m.Location), "%s.location: %q is not a valid location ID", at, clip(string(m.Location), 80))
+func (m Mark) valid() bool {
 	early := m.Cause == Aborted || m.Cause == Yielded || m.Cause == Superseded
-	p.add(m.Kind == Over && !early, "%s.cause: %q is not a valid cause for ending a drill early", at, clip(string(m.Cause), 80))
-	p.text(at+".by", m.By, maxText)
-	p.text(at+".text", m.Text, maxText)
+	texts := validText(m.By, maxText) && validText(m.Text, maxText) && (m.Location == "" || isLocation(m.Location))
+	return m.At.valid() && m.Kind.known() && (m.Kind != Over || early) && texts
 }
 
-func (n Network) check(p *problems, at string) {
+func (n Network) valid() bool {
 	_, err := netip.ParsePrefix(n.Prefix)
-	p.add(err != nil, "%s.prefix: %q is not a network in CIDR notation", at, clip(n.Prefix, 80))
-	p.add(n.Relayed > maxCount || n.Refused > maxCount, "%s: a counter exceeds %d", at, int64(maxCount))
+	return err == nil // its counts are only compared with zero
 }
+
+func validText(s string, limit int) bool { return len(s) <= limit && s == singleLine(s) }
 
 // Encode returns the JSON of the log.
 func (l NodeLog) Encode() ([]byte, error) {
@@ -231,15 +217,26 @@ func (l NodeLog) between(from, to Stamp) Sample {
 	return l.at(to).minus(l.at(from))
 }
 
+func (s Sample) plus(o Sample) Sample {
+	return s.combine(o, func(a, b uint64) uint64 { return a + b })
+}
+
 func (s Sample) minus(o Sample) Sample {
+	return s.combine(o, func(a, b uint64) uint64 { return a - b })
+}
+
+// combine applies a function to each counter of s and the same one of o. Missing counters are zero.
+func (s Sample) combine(o Sample, f func(a, b uint64) uint64) Sample {
 	out := Sample{
-		At: s.At, Arrivals: s.Arrivals - o.Arrivals, Served: s.Served - o.Served, Relayed: s.Relayed - o.Relayed,
-		Refused: s.Refused - o.Refused, Errors: s.Errors - o.Errors, Rejected: s.Rejected - o.Rejected, Abandoned: s.Abandoned - o.Abandoned,
-		Late: minus(s.Late, o.Late), Latency: minus(s.Latency, o.Latency),
+		At: s.At, Arrivals: f(s.Arrivals, o.Arrivals), Relayed: f(s.Relayed, o.Relayed), Refused: f(s.Refused, o.Refused),
+		Errors: f(s.Errors, o.Errors), Rejected: f(s.Rejected, o.Rejected), Abandoned: f(s.Abandoned, o.Abandoned),
+		Late: combineBuckets(s.Late, o.Late, f), Latency: combineBuckets(s.Latency, o.Latency, f),
+		Answers: make(map[routing.LocationName]uint64, len(s.Answers)),
 	}
-	out.Answers = make(map[routing.LocationName]uint64, len(s.Answers))
-	for name, n := range s.Answers {
-		out.Answers[name] = n - o.Answers[name]
+	for _, answers := range []map[routing.LocationName]uint64{s.Answers, o.Answers} {
+		for name := range answers {
+			out.Answers[name] = f(s.Answers[name], o.Answers[name])
+		}
 	}
 	return out
 }

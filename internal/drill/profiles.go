@@ -42,11 +42,9 @@ type ProfileResult struct {
 	Failed   uint64 `json:"failed,omitempty"`
 }
 
-func (r ProfileResult) check(p *problems, at string) {
-	p.text(at+".profile", string(r.Profile), maxProfileName)
-	p.text(at+".result", string(r.Result), maxText)
-	p.text(at+".why", r.Why, maxText)
-	p.add(r.Requests > maxCount || r.Failed > maxCount, "%s: a counter exceeds %d", at, int64(maxCount))
+func (r ProfileResult) valid() bool {
+	texts := validText(string(r.Profile), maxProfileName) && validText(string(r.Result)+r.Why, 2*maxText)
+	return texts && max(r.Requests, r.Failed) <= maxCount
 }
 
 // worstFirst sorts list and truncates it to maxProfiles. Profiles that still sent clients to the
@@ -65,8 +63,6 @@ func (r *Recorder) SetProfiles(list []ProfileResult) {
 		p, earlier := &list[i], r.beforeRestart[list[i].Profile]
 		p.Why, p.Requests, p.Failed = shortLine(p.Why), p.Requests+earlier.Requests, p.Failed+earlier.Failed
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
 	r.log.Profiles = worstFirst(list)
 }
 

@@ -79,79 +79,26 @@ func (p buckets) valueAtRank(rank uint64, edge func(bucket) float64) float64 {
 	return math.Inf(1)
 }
 
-// Limits of a histogram.
-const (
-	maxInputBuckets = 1024 // maximum number of buckets in an input histogram
-	MaxBuckets      = 128  // maximum number of buckets in a stored histogram
-)
+// MaxBuckets is the maximum number of buckets in a stored histogram.
+const MaxBuckets = 128
 
-// These constants define the coarser buckets to which large histograms are reduced. There are four
-// buckets per power of two, starting at one millisecond. This saves space, because a long log
-// stores thousands of histograms.
-const (
-	// minBound is the smallest bucket bound, in seconds.
-	minBound = 1e-3
-	// minBoundRatio is the smallest ratio of adjacent bounds. It is just under the fourth root of
-	// two.
-	minBoundRatio = 1.18
-)
-
-// usable reports whether h has valid bounds, and one count per bound plus an overflow bucket.
-func (h Histogram) usable() bool {
-	return len(h.Counts) == len(h.Bounds)+1 && risingBounds(h.Bounds, maxInputBuckets)
+// risingBounds reports whether the bounds of a histogram are few enough, non-negative and ascending.
+func risingBounds(bounds []float64) bool {
+	return len(bounds) < MaxBuckets && rising(bounds, func(next, before float64) bool { return next >= before })
 }
 
-// coarse merges adjacent buckets so that at most MaxBuckets remain. The counts stay exact.
-func (h Histogram) coarse() Histogram {
-	if len(h.Counts) <= MaxBuckets {
-		return h
-	}
-	var out Histogram
-	var n uint64
-	last := 0.0
-	for i, b := range h.Bounds {
-		n += h.Counts[i]
-		if b >= minBound && b >= last*minBoundRatio && len(out.Bounds) < MaxBuckets-1 {
-			out.Bounds, out.Counts = append(out.Bounds, b), append(out.Counts, n)
-			last, n = b, 0
+// combineBuckets is like Sample.combine for two histograms. It omits the empty buckets at the end.
+func combineBuckets(a, b []uint64, f func(a, b uint64) uint64) []uint64 {
+	out, other := make([]uint64, max(len(a), len(b))), make([]uint64, max(len(a), len(b)))
+	copy(out, a)
+	copy(other, b)
+	used := 0
+	for i := range out {
+		if out[i] = f(out[i], other[i]); out[i] > 0 {
+			used = i + 1
 		}
 	}
-	out.Counts = append(out.Counts, n+h.Counts[len(h.Bounds)])
-	return out
-}
-
-// risingBounds reports whether bounds are finite, non-negative and strictly ascending. It returns
-// false if there are limit or more of them.
-func risingBounds(bounds []float64, limit int) bool {
-	if len(bounds) >= limit {
-		return false
-	}
-	last := math.Inf(-1)
-	for _, b := range bounds {
-		if !(b > last) || b < 0 || math.IsInf(b, 1) {
-			return false
-		}
-		last = b
-	}
-	return true
-}
-
-// minus returns a minus b, by bucket; a missing bucket is zero.
-func minus(a, b []uint64) []uint64 {
-	out := slices.Clone(a)
-	for i := range min(len(out), len(b)) {
-		out[i] -= b[i]
-	}
-	return out
-}
-
-// trim removes trailing empty buckets.
-func trim(counts []uint64) []uint64 {
-	n := len(counts)
-	for n > 0 && counts[n-1] == 0 {
-		n--
-	}
-	return counts[:n]
+	return out[:used]
 }
 
 func total(counts []uint64) uint64 {

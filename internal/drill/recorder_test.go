@@ -16,7 +16,7 @@ import (
 func counts(n uint64) Counts {
 	return Counts{
 		Answers:  map[routing.LocationName]uint64{"west": n, "east": 2 * n},
-		Arrivals: n, Served: n, Relayed: n, Refused: n, Errors: n,
+		Arrivals: n, Relayed: n, Refused: n, Errors: n,
 		Late:    Histogram{Bounds: []float64{1, 10}, Counts: []uint64{n, 0, n}},
 		Latency: Histogram{Bounds: []float64{.1}, Counts: []uint64{n, 0}},
 	}
@@ -31,7 +31,7 @@ func TestRecorderCountsFromItsStart(t *testing.T) {
 	r.Sample(now.Add(time.Second), counts(1007))
 	want := Sample{
 		At: StampOf(now) + 1000, Answers: map[routing.LocationName]uint64{"west": 7, "east": 14},
-		Arrivals: 7, Served: 7, Relayed: 7, Refused: 7, Errors: 7, Late: []uint64{7, 0, 7}, Latency: []uint64{7},
+		Arrivals: 7, Relayed: 7, Refused: 7, Errors: 7, Late: []uint64{7, 0, 7}, Latency: []uint64{7},
 	}
 	l := r.Log()
 	if diff := cmp.Diff(want, lastOf(l)); diff != "" {
@@ -77,18 +77,14 @@ func TestCountersRestart(t *testing.T) {
 	}
 }
 
-func TestOtherBucketsAreLeftOut(t *testing.T) {
-	now := time.Now()
-	r := NewRecorder("d", "n", "west", nil, now)
-	other := counts(500)
-	other.Latency = Histogram{Bounds: []float64{.2}, Counts: []uint64{400, 100}}
-	broken := counts(600)
-	broken.Latency = Histogram{Bounds: []float64{.2, .1}, Counts: []uint64{1}}
-	for i, c := range []Counts{counts(100), counts(110), other, broken, counts(620)} {
-		r.Sample(now.Add(time.Duration(i)*time.Second), c)
+// TestLateRequestsOfASecondDrill checks that a histogram that starts over is counted in full.
+func TestLateRequestsOfASecondDrill(t *testing.T) {
+	r := NewRecorder("d", "n", "west", nil, worldZero)
+	for i, late := range [][]uint64{{10, 4}, {12}} {
+		r.Sample(worldZero.Add(time.Duration(i)*time.Second), Counts{Late: Histogram{Bounds: lateBounds(), Counts: late}})
 	}
-	if got := lastOf(r.Log()); total(got.Latency) != 520 || got.Arrivals != 520 {
-		t.Errorf("got %+v, want 520 of each: the readings with other buckets are passed over", got)
+	if got := total(lastOf(r.Log()).Late); got != 12 {
+		t.Errorf("got %d late requests, want 12", got)
 	}
 }
 
@@ -202,41 +198,4 @@ func TestRecorderMatchesReference(t *testing.T) {
 			t.Errorf("got %+v, want %d", got, want)
 		}
 	})
-}
-
-// TestFineHistograms checks that reducing hundreds of buckets keeps the counts exact, and that no
-// upper bound exceeds 1.3 times the lower bound.
-func TestFineHistograms(t *testing.T) {
-	fine := Histogram{Counts: []uint64{0}}
-	for b := 8e-6; b < 3e5; b *= 1.0905 { // eight to each power of two
-		fine.Bounds, fine.Counts = append(fine.Bounds, b), append(fine.Counts, 0)
-	}
-	now := time.Now()
-	r := NewRecorder("d", "n", "west", nil, now)
-	r.Sample(now, Counts{Latency: fine})
-	grown := Histogram{Bounds: fine.Bounds, Counts: make([]uint64, len(fine.Counts))}
-	for i := range grown.Counts {
-		grown.Counts[i] = uint64(i)
-	}
-	r.Sample(now.Add(time.Second), Counts{Latency: grown})
-	l := r.Log()
-	if err := l.Validate(); err != nil {
-		t.Fatal(err)
-	}
-	var n uint64
-	at := 0
-	for i, b := range l.LatencyBounds {
-		if i > 0 && b/l.LatencyBounds[i-1] > 1.3 {
-			t.Errorf("got a bucket from %v to %v", l.LatencyBounds[i-1], b)
-		}
-		for ; at < len(fine.Bounds) && fine.Bounds[at] <= b; at++ {
-			n += grown.Counts[at]
-		}
-		if got := total(lastOf(l).Latency[:i+1]); got != n {
-			t.Errorf("got %d up to %v, want %d", got, b, n)
-		}
-	}
-	if got := total(lastOf(l).Latency); got != total(grown.Counts) || l.LatencyBounds[len(l.LatencyBounds)-1] < 86400 {
-		t.Errorf("got %d up to %v, want %d up to a day", got, l.LatencyBounds, total(grown.Counts))
-	}
 }

@@ -17,6 +17,11 @@ const RecoveryCheck = "recovery check"
 const recoveryMethod = "the time from which each service's requests succeeded as before the drill, " +
 	"without the location's backends"
 
+// relayedAdvice follows the names of the services that have whyRelayed.
+const relayedAdvice = "No client reached the standby directly, so they might all fail in a real loss. " +
+	"Check that clients can connect to the standby, and repeat the drill for several TTLs " +
+	"with clients that follow DNS"
+
 // These are the reasons why a service has not recovered.
 const (
 	whyFailed   = "its requests failed"
@@ -24,6 +29,7 @@ const (
 	whyLocal    = "it was still served by the backends in the drilled location"
 	whyLate     = "its clients kept arriving at the drilled location"
 	whyVanished = "its clients got no response from another location"
+	whyRelayed  = "were only relayed"
 )
 
 // Clients says whether clients were served without the drilled location. Reports of earlier releases have none.
@@ -41,11 +47,15 @@ type recovery struct {
 	why     string
 	at      Stamp // the end of the last bad requests
 	stopped bool  // its clients moved, and later stopped sending
+	stayed  bool  // its clients kept using the drilled location's gateways
 }
 
 func (r recovery) String() string {
 	if r.verdict == NotMet {
 		return fmt.Sprintf("%s did not recover, because %s", r.service, r.why)
+	}
+	if r.why == whyRelayed {
+		return fmt.Sprintf("the requests for %s %s", r.service, r.why)
 	}
 	return fmt.Sprintf("no request for %s was seen to succeed elsewhere", r.service)
 }
@@ -98,7 +108,23 @@ func (s *serviceTraffic) judge(counted bool) recovery {
 		return out
 	}
 	out.verdict, out.stopped = s.evidence(out.at, counted), missing && !resolving && s.arrived()
+	return s.requireDirect(out)
+}
+
+// requireDirect keeps a service from passing with relayed requests alone.
+func (s *serviceTraffic) requireDirect(out recovery) recovery {
+	if out.verdict == Met {
+		if out.stayed = s.stayed(); !s.reachedStandby(out.stayed) {
+			out.verdict, out.why = NotMeasurable, whyRelayed
+		}
+	}
 	return out
+}
+
+// reachedStandby reports whether clients connected to the standby themselves, which relayed requests do not prove.
+// A quiet service may send nothing after its DNS answers have expired, so those of other services count for it.
+func (s *serviceTraffic) reachedStandby(stayed bool) bool {
+	return s.direct && !(stayed && s.onlyRelayed())
 }
 
 // expectsSuccesses reports whether the service had successes, or an earlier drill may have prevented them.
@@ -144,17 +170,6 @@ func (t *Timeline) expectedRecovery(cached time.Duration) Stamp {
 	return t.expectedMove(cached)
 }
 
-// withoutResults describes the gateways whose results are missing.
-func (t *Timeline) withoutResults() []string {
-	out := t.absentGateways()
-	for _, l := range t.Nodes {
-		if l.fromGateway() && !l.HasResults {
-			out = append(out, fmt.Sprintf("the release of gateway %s does not record which backends responded", l.Node))
-		}
-	}
-	return out
-}
-
 // recoveries judges each service that has an endpoint or traffic in the location, in alphabetical order.
 func (t *Timeline) recoveries() (out []recovery) {
 	all, known := t.traffic()
@@ -165,11 +180,14 @@ func (t *Timeline) recoveries() (out []recovery) {
 	for _, l := range all.logs {
 		maps.Copy(services, l.Results)
 	}
-	partial, expiry := len(t.withoutResults()) > 0, t.expectedMove(t.Spec.Context.TTL)
+	partial, expiry := len(t.absentGateways()) > 0, t.expectedMove(t.Spec.Context.TTL)
 	counted := !partial && len(t.incomplete(t.spans())) == 0 && !t.sentToUncounted(all)
 	drilled := t.profiles()
+	direct := !counted || all.during(TotalRequests) > all.in(t.Spec.Location).during(TotalRequests)
 	for _, name := range slices.Sorted(maps.Keys(services)) {
-		s := serviceTraffic{Period: Period{all.from, all.to}, timeline: t, name: name, partial: partial, expiry: expiry}
+		s := serviceTraffic{
+			Period: Period{all.from, all.to}, timeline: t, name: name, partial: partial, expiry: expiry, direct: direct,
+		}
 		s.load()
 		if s.usedLocation() || slices.ContainsFunc(drilled, func(p ProfileResult) bool { return p.Profile == name }) {
 			out = append(out, s.judge(counted))
@@ -196,9 +214,6 @@ func (t *Timeline) Overdue(cached time.Duration) (why string, last Stamp) {
 
 // judgeClients sets r.Clients, and corrects the results of the profiles.
 func (r *Report) judgeClients(t *Timeline, services []recovery) {
-	if !slices.ContainsFunc(t.Nodes, func(l NodeLog) bool { return l.HasResults }) {
-		return
-	}
 	all, _ := t.traffic()
 	hadTime := r.Outcome.Cause == Expired || all.to >= t.expectedRecovery(t.Spec.Context.TTL)
 	by, at := map[Verdict][]string{}, all.from
@@ -213,9 +228,23 @@ func (r *Report) judgeClients(t *Timeline, services []recovery) {
 		}
 	}
 	if all.during(TotalRequests) > 0 {
-		by[NotMeasurable] = append(by[NotMeasurable], t.withoutResults()...)
+		by[NotMeasurable] = append(by[NotMeasurable], t.absentGateways()...)
 	}
 	r.Profiles, r.Clients = worstFirst(r.Profiles), r.worstOf(by, at)
+	r.explainRelays(services)
+}
+
+// explainRelays says what the drill could not show, because clients stayed and were relayed.
+func (r *Report) explainRelays(services []recovery) {
+	relayed := slices.ContainsFunc(services, func(s recovery) bool { return s.why == whyRelayed })
+	stayed := slices.ContainsFunc(services, func(s recovery) bool { return s.stayed })
+	switch {
+	case r.Clients.Verdict == NotMeasurable && relayed:
+		r.Clients.Why += ". " + relayedAdvice
+	case r.Clients.Verdict == Met && stayed:
+		r.Notes = append(r.Notes, "Clients were still being relayed at the end of the drill. "+
+			"Other clients reached the standby directly, but the drill does not show that these would.")
+	}
 }
 
 // worstOf combines the results of the services, which are given as texts.
@@ -239,7 +268,7 @@ func (r *Report) clients() *Clients { return cmp.Or(r.Clients, &Clients{}) }
 // clientsClause is part of every hypothesis. A drill without one can fail by it, but cannot pass.
 func (r *Report) clientsClause(hypothesis bool) (c Clause, applies bool) {
 	c = Clause{
-		Measure: "Clients", Claim: "clients are served without the location",
+		Measure: clientsMeasure, Claim: "clients are served without the location",
 		Verdict: r.clients().Verdict, Measured: r.clients().Why, How: recoveryMethod,
 	}
 	return c, c.Verdict == NotMet || c.Verdict == NotMeasurable && hypothesis

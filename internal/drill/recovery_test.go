@@ -179,7 +179,7 @@ func TestRecovery(t *testing.T) {
 		{name: "stragglers", stragglers: .12},
 		{name: "load stops", stop: 22},
 		{name: "brief fault", fault: "500", from: 30, to: 32},
-		{name: "short", length: 2},
+		{name: "short", length: 2, others: 8},
 	} {
 		for _, mode := range []Mode{Drain, Loss, Outage} {
 			if c.name == "short" && mode != Drain || c.share > 0 && mode == Outage {
@@ -203,12 +203,9 @@ func TestRecovery(t *testing.T) {
 }
 
 func TestRecoveryNeedsEvidence(t *testing.T) {
-	oldStandby := func(tl *Timeline) {
-		for i := range tl.Nodes {
-			if l := &tl.Nodes[i]; l.Location == "east" {
-				l.Results, l.HasResults = nil, false
-			}
-		}
+	lostStandby := func(tl *Timeline) {
+		tl.Nodes = slices.DeleteFunc(tl.Nodes, func(l NodeLog) bool { return l.Location == "east" })
+		tl.Missing = []string{"east"}
 	}
 	busyService := func(tl *Timeline) {
 		busy, _, _ := recoveryCase{rate: 500}.run(t, Outage, 0)
@@ -233,7 +230,7 @@ func TestRecoveryNeedsEvidence(t *testing.T) {
 		want    Verdict
 		text    string
 	}{
-		{recoveryCase{fault: "500"}, oldStandby, NotMeasurable, "release of gateway east"},
+		{recoveryCase{fault: "500"}, lostStandby, NotMeasurable, "log of gateway east is unavailable"},
 		{recoveryCase{fault: "500"}, noLimits, NotMet, whyFailed},
 		{recoveryCase{fault: "500", rate: 1}, busyService, NotMet, "elsewhere: shop did not recover"},
 		{recoveryCase{fault: "404", from: -30, others: 5, rate: 1e-9}, repeated, NotMeasurable, "seen to succeed"},
@@ -246,6 +243,41 @@ func TestRecoveryNeedsEvidence(t *testing.T) {
 		c.edit(tl)
 		if r := NewReport(tl); r.Verdict != c.want || !strings.Contains(strings.Join(r.lead(), " "), c.text) {
 			t.Errorf("got %q, want %s and %q", r.lead(), c.want, c.text)
+		}
+	}
+}
+
+func TestRelayedRequestsDoNotProveThatClientsCanMove(t *testing.T) {
+	addEastRows := func(name routing.ProfileName) func(*Timeline) {
+		return func(tl *Timeline) {
+			busy, _, _ := recoveryCase{others: 8}.run(t, Drain, 0)
+			east := busy.Nodes[slices.IndexFunc(busy.Nodes, func(l NodeLog) bool { return l.Node == "east" })]
+			east.Node, east.Location = "north", "north"
+			east.Results = map[routing.ProfileName][]resultRow{name: east.Results["shop"]}
+			tl.Nodes = append(tl.Nodes, east)
+		}
+	}
+	for _, c := range []struct {
+		traffic recoveryCase
+		edit    func(*Timeline)
+		want    Verdict
+		text    string
+	}{
+		{recoveryCase{name: "clients ignore the TTL", stragglers: 1}, nil, NotMeasurable, "for several TTLs"},
+		{recoveryCase{name: "few requests", stragglers: 1, rate: .05}, nil, NotMeasurable, "shop were only relayed"},
+		{recoveryCase{name: "short", fault: "firewall", length: 3}, nil, NotMeasurable, "No client reached the standby"},
+		{recoveryCase{name: "another standby is reached", stragglers: 1}, addEastRows("shop"), NotMeasurable, "relayed"},
+		{recoveryCase{name: "another service arrives", stragglers: 1}, addEastRows("pay"), NotMeasurable, "relayed"},
+		{recoveryCase{name: "quiet beside a busy service", stragglers: 1, rate: .05}, addEastRows("pay"), Met, ""},
+		{recoveryCase{name: "the standby has clients", stragglers: 1, others: 2}, nil, Met, "still being relayed"},
+	} {
+		tl, _, overdue := c.traffic.run(t, Drain, 0)
+		if c.edit != nil {
+			c.edit(tl)
+		}
+		r := NewReport(tl)
+		if r.Verdict != c.want || overdue > 0 || !strings.Contains(string(r.document().markdown()), c.text) {
+			t.Errorf("%s: got %q, want %s and %q", c.traffic.name, r.lead(), c.want, c.text)
 		}
 	}
 }

@@ -101,8 +101,6 @@ func scenarioSecond(c *Counts, s int, own bool, mode Mode) {
 	case own && late > 0:
 		c.Relayed += n
 		c.Late.Counts[bucketIndex(late)] += n
-	default:
-		c.Served += n
 	}
 	answers := map[routing.LocationName]uint64{"westus2": c.Answers["westus2"], "westeurope": c.Answers["westeurope"] + 6}
 	if late == 0 {

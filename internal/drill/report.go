@@ -52,6 +52,7 @@ type Report struct {
 	Verdict Verdict  `json:"verdict"`
 	Clauses []Clause `json:"clauses,omitempty"`
 	Events  []Event  `json:"events,omitempty"`
+	Changes []Change `json:"changes,omitempty"`
 	Notes   []string `json:"notes,omitempty"` // limitations of the measurements
 }
 
@@ -121,10 +122,10 @@ func NewReport(t *Timeline) *Report {
 	r.Incomplete = t.incomplete(spans)
 	services := t.recoveries()
 	r.judgeClients(t, services)
-	r.Comparisons, r.Notes = t.comparisons(len(r.Incomplete) == 0, services)
+	comparisons, notes := t.comparisons(len(r.Incomplete) == 0, services)
+	r.Comparisons, r.Notes = comparisons, slices.Concat(t.notes(), r.Notes, notes)
 	r.Verdict, r.Clauses = evaluateHypothesis(r)
 	r.Events = t.events()
-	r.Notes = append(t.notes(), r.Notes...)
 	return r
 }
 

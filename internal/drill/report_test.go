@@ -17,9 +17,9 @@ func locationName(s string) routing.LocationName { return routing.LocationName(s
 
 // request is the ground truth about one simulated request.
 type request struct {
-	at                             Stamp
-	served, relayed, refused, fail bool
-	took                           float64 // seconds
+	at                     Stamp
+	relayed, refused, fail bool
+	took                   float64 // seconds
 }
 
 // answer is one DNS answer.
@@ -69,14 +69,13 @@ func (n *simNode) age(r request) (float64, bool) {
 
 // counts returns the node's counters at a given time, including their initial values.
 func (n *simNode) counts(t Stamp) Counts {
-	c := Counts{Answers: map[routing.LocationName]uint64{"east": 4711}, Arrivals: 1000, Served: 900, Relayed: 50, Refused: 50, Errors: 7}
+	c := Counts{Answers: map[routing.LocationName]uint64{"east": 4711}, Arrivals: 1000, Relayed: 50, Refused: 50, Errors: 7}
 	var ages, took []float64
 	for _, r := range n.requests {
 		if r.at > t {
 			continue
 		}
 		c.Arrivals++
-		c.Served += one(r.served)
 		c.Relayed += one(r.relayed)
 		c.Refused += one(r.refused)
 		c.Errors += one(r.fail)
@@ -140,7 +139,6 @@ func drawNode(t *rapid.T, name string, location routing.LocationName, decides bo
 		_, late := n.age(r)
 		r.relayed = late && rapid.Bool().Draw(t, "relayed")
 		r.refused = late && !r.relayed
-		r.served = !late
 		r.fail = !r.refused && rapid.IntRange(0, 4).Draw(t, "fails") == 0
 		n.requests = append(n.requests, r)
 	}
@@ -418,8 +416,8 @@ func drawLog(t *rapid.T, node string) NodeLog {
 func TestMergeLaws(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var logs []NodeLog
-		for range rapid.IntRange(1, 6).Draw(t, "logs") {
-			logs = append(logs, drawLog(t, rapid.SampledFrom([]string{"a", "b", "c"}).Draw(t, "node")))
+		for i := range rapid.IntRange(1, 6).Draw(t, "logs") {
+			logs = append(logs, drawLog(t, fmt.Sprint("n", i)))
 		}
 		spec := Spec{ID: "world", Location: "west", Mode: Drain, For: time.Minute, Reason: "r"}
 		merge := func(order []NodeLog) *Timeline {
@@ -577,21 +575,4 @@ func FuzzLog(f *testing.F) {
 			t.Error(err)
 		}
 	})
-}
-
-// TestLongerLogWins adds two versions of a growing log.
-func TestLongerLogWins(t *testing.T) {
-	tl := NewTimeline(exampleSpec())
-	r := NewRecorder(tl.Spec.ID, "n", "westus2", nil, worldZero)
-	r.Sample(worldZero, counts(0))
-	short := r.Log()
-	r.Sample(worldZero.Add(time.Second), counts(1))
-	for _, l := range []NodeLog{short, r.Log(), short} {
-		if err := tl.Add(l, 0, 0); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if n := len(tl.Nodes[0].Samples); len(tl.Nodes) != 1 || n != 2 {
-		t.Errorf("got %d nodes, %d samples, want one with 2", len(tl.Nodes), n)
-	}
 }

@@ -54,9 +54,6 @@ func rowOf(c *Counts, drilled routing.LocationName) resultRow {
 func (r *Recorder) BeginResults(
 	s *Spec, before map[routing.ProfileName]*Baseline, services map[routing.ProfileName]Counts,
 ) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.log.HasResults = true
 	for name, c := range services {
 		for i, k := range append(before[name].readings(), timedCounts{r.started, c}) {
 			row := rowOf(&k.counts, s.Location)
@@ -70,8 +67,6 @@ func (r *Recorder) BeginResults(
 
 // SampleResults records the results of the drilled services. Call it once a second until the drill ends.
 func (r *Recorder) SampleResults(s *Spec, now time.Time, services map[routing.ProfileName]Counts) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
 	for name, c := range services {
 		r.addRow(s, name, now, rowOf(&c, s.Location), len(services))
 	}
@@ -122,15 +117,6 @@ func thinRows(rows []resultRow, n int) []resultRow {
 		rows = slices.Delete(rows, drop, drop+1)
 	}
 	return rows
-}
-
-func (l NodeLog) checkResults(p *problems) {
-	for name, rows := range l.Results {
-		p.text("results", string(name), maxProfileName)
-		for i := 0; i < len(rows) && len(p.list) == 0; i++ {
-			p.add(!grew(rows[i][:], rows[max(0, i-1)][:]), "results: a counter has decreased or is too large")
-		}
-	}
 }
 
 // interpolateRows estimates the counts at an instant.

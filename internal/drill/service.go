@@ -50,6 +50,7 @@ type serviceTraffic struct {
 	name     routing.ProfileName
 	partial  bool  // the results of some gateway are missing
 	expiry   Stamp // of the last DNS answer with the location
+	direct   bool  // clients of any service connected to a standby, or may have done so uncounted
 
 	redirects bool // the service normally responds with temporary redirects, so they are successes
 	before    results
@@ -57,10 +58,16 @@ type serviceTraffic struct {
 	points    []results // cumulative since the start of the drill
 }
 
-func (s *serviceTraffic) between(from, to Stamp) (out results) {
+func (s *serviceTraffic) between(from, to Stamp) results { return s.in("", from, to) }
+
+// in is like between for the nodes of one location, or of all if it is empty.
+func (s *serviceTraffic) in(location routing.LocationName, from, to Stamp) (out results) {
 	spec := &s.timeline.Spec
 	for i := range s.timeline.Nodes {
 		l := &s.timeline.Nodes[i]
+		if location != "" && l.Location != location {
+			continue
+		}
 		r := interpolateRows(l.Results[s.name], to).minus(interpolateRows(l.Results[s.name], from))
 		if n := r[colRedirects] + r[colLocalRedirects]; s.redirects {
 			r[colServed], r[colLocal] = r[colServed]+r[colRedirects], r[colLocal]+r[colLocalRedirects]
@@ -244,5 +251,20 @@ func (s *serviceTraffic) arrived() bool {
 	return slices.ContainsFunc(s.points, func(r results) bool {
 		got, expected := r[colArrivals]-r[colDrilled], usual*r[colTime]
 		return got >= expected+fewRequests && (usual <= 0 || clearlyMore(got, expected, s.scale(r)))
+	})
+}
+
+// stayed reports whether most clients of a fully drained location were still arriving in the last third of the drill.
+func (s *serviceTraffic) stayed() bool {
+	spec, r := &s.timeline.Spec, s.between(s.To-(s.To-s.From)/3, s.To)
+	relays := spec.Mode == Drain && spec.Portion() == 1
+	return relays && r[colDrilled] >= fewRequests && r.rate(colDrilled) > s.before.rate(colDrilled)/2
+}
+
+// onlyRelayed reports whether a standby served requests although no client of the service connected to it.
+func (s *serviceTraffic) onlyRelayed() bool {
+	return slices.ContainsFunc(s.timeline.Nodes, func(l NodeLog) bool {
+		r := s.in(l.Location, s.From, s.To)
+		return l.Location != s.timeline.Spec.Location && r[colServed] > 0 && r[colArrivals] == 0
 	})
 }

@@ -111,7 +111,7 @@ func (s Signal) check(p *problems, at string) {
 
 func (s Signal) checkURL(p *problems, at string) {
 	p.text(at+".url", s.URL, maxURL)
-	p.add(!fetchable(s.URL), "%s.url: %q must be an http or https URL without a user name or password", at, clip(s.URL, 80))
+	p.add(!fetchable(s.URL), "%s.url: %.80q must be an http or https URL without a user name or password", at, s.URL)
 	p.add(s.Status != 0 && (s.Status < 100 || s.Status > 599), "%s.status: %d must be between 100 and 599", at, s.Status)
 	p.add(s.Op != "" || s.Threshold != 0, "%s: op and threshold can only be used with metric", at)
 }
@@ -123,7 +123,7 @@ func fetchable(s string) bool {
 
 func (s Signal) checkMetric(p *problems, at string) {
 	p.text(at+".metric", s.Metric, maxQuery)
-	p.add(!slices.Contains([]string{"<", "<=", ">", ">=", "==", "!="}, s.Op), "%s.op: %q must be one of < <= > >= == !=", at, clip(s.Op, 80))
+	p.add(!slices.Contains([]string{"<", "<=", ">", ">=", "==", "!="}, s.Op), "%s.op: %.80q must be one of < <= > >= == !=", at, s.Op)
 	p.add(math.IsNaN(s.Threshold) || math.IsInf(s.Threshold, 0), "%s.threshold: %v must be a finite number", at, s.Threshold)
 	p.add(s.Status != 0, "%s: status can only be used with url", at)
 }
@@ -189,7 +189,26 @@ func (r Reader) Read(ctx context.Context, s Signal) Reading {
 		check = r.fetch
 	}
 	green, text := check(ctx, s)
-	return Reading{Signal: s.Name, Green: green, Text: clip(text, maxText), At: time.Now()}
+	return Reading{Signal: s.Name, Green: green, Text: shortLine(s.hideQuery(text)), At: time.Now()}
+}
+
+// hideQuery removes the query of the signal's URL from a text, because it may hold a credential.
+func (s Signal) hideQuery(text string) string {
+	if _, query, found := strings.Cut(s.URL, "?"); found {
+		return strings.ReplaceAll(text, "?"+query, "")
+	}
+	return text
+}
+
+// public returns the signals as a report shows them.
+func (s Signals) public() Signals {
+	s.Block, s.Abort = slices.Clone(s.Block), slices.Clone(s.Abort)
+	for _, list := range [][]Signal{s.Block, s.Abort} {
+		for i := range list {
+			list[i].URL = list[i].hideQuery(list[i].URL)
+		}
+	}
+	return s
 }
 
 // ReadAll checks the signals concurrently and returns the readings in the order of list.
@@ -207,6 +226,9 @@ func (r Reader) fetch(ctx context.Context, s Signal) (green bool, text string) {
 	status, err := 0, errNoFetcher
 	if r.Fetcher != nil {
 		status, _, err = r.Fetcher.Fetch(ctx, s.URL)
+	}
+	if e, ok := errors.AsType[*url.Error](err); ok {
+		err = e.Err // it would quote the URL, with escapes that hideQuery does not recognize
 	}
 	if err != nil {
 		return false, fmt.Sprintf("%s cannot be read: %v", s.URL, err)

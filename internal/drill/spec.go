@@ -44,7 +44,9 @@ type Spec struct {
 	Location routing.LocationName `json:"location"`
 	// Profile limits the drill to one profile. If it is empty, the drill covers the whole location.
 	Profile routing.ProfileName `json:"profile,omitempty"`
-	Mode    Mode                `json:"mode"`
+	// Services is set only for the checks before a playbook, and then lists the services to check.
+	Services []routing.ProfileName `json:"-"`
+	Mode     Mode                  `json:"mode"`
 	// For is the duration of the drill, from 1 s to 24 h.
 	For time.Duration `json:"for"`
 	// Share is the fraction of the location's clients to move. Zero means all of them.
@@ -58,6 +60,8 @@ type Spec struct {
 	// Limited is true if the caller was limited to profiles. Such a drill makes way for those of
 	// other callers and of schedules.
 	Limited bool `json:"limited,omitempty"`
+	// AllowDeposing lets a scheduled drill leave a profile with singleActive without a standby.
+	AllowDeposing bool `json:"allowDeposing,omitempty"`
 	// Scaling records how other locations were scaled to take over the traffic. It is set when the
 	// drill starts.
 	Scaling []Scaling `json:"scaling,omitempty"`
@@ -168,8 +172,9 @@ func (s Spec) Validate() error {
 	if s.Schedule != "" {
 		p.label("schedule", s.Schedule)
 	}
-	p.add(!isLocation(s.Location), "location: %q is not a valid location ID; it must have at most 63 lowercase letters and digits", clip(string(s.Location), 80))
-	p.add(s.Mode != Drain && s.Mode != Loss && s.Mode != Outage, "mode: %q must be %q, %q or %q", clip(string(s.Mode), 80), Drain, Loss, Outage)
+	p.add(!isLocation(s.Location),
+		"location: %.80q is not a valid location ID; it must have at most 63 lowercase letters and digits", s.Location)
+	p.add(s.Mode != Drain && s.Mode != Loss && s.Mode != Outage, "mode: %.80q must be %q, %q or %q", s.Mode, Drain, Loss, Outage)
 	p.add(s.Mode == Outage && s.Portion() < 1, "share: %s is not allowed in outage mode, which affects all clients of the location", percent(s.Share))
 	p.duration("for", s.For, minFor, maxFor)
 	p.number("share", &s.Share, 0, 1)
@@ -178,7 +183,7 @@ func (s Spec) Validate() error {
 	p.text("by", s.By, maxBy)
 	s.Hypothesis.check(&p)
 	p.add(s.Hypothesis.MaxDetectionSeconds != nil && s.Mode != Outage,
-		"hypothesis: a limit on the detection time needs mode %q, because mode %q skips detection", Outage, clip(string(s.Mode), 80))
+		"hypothesis: a limit on the detection time needs mode %q, because mode %.80q skips detection", Outage, s.Mode)
 	checkSignals(&p, "signals.block", s.Signals.Block)
 	checkSignals(&p, "signals.abort", s.Signals.Abort)
 	return p.err()
@@ -204,7 +209,7 @@ func checkSignals(p *problems, field string, list []Signal) {
 	for i, s := range list[:min(len(list), maxSignals)] {
 		at := field + "[" + strconv.Itoa(i) + "]"
 		s.check(p, at)
-		p.add(seen[s.Name], "%s.name: %q is used by more than one signal", at, clip(s.Name, 80))
+		p.add(seen[s.Name], "%s.name: %.80q is used by more than one signal", at, s.Name)
 		seen[s.Name] = true
 	}
 }
@@ -235,20 +240,13 @@ func (p *problems) number(field string, v *float64, low, high float64) {
 // label checks for 1 to 63 lower case letters, digits and hyphens.
 func (p *problems) label(field, s string) {
 	other := func(r rune) bool { return r != '-' && (r < '0' || r > '9') && (r < 'a' || r > 'z') }
-	p.add(s == "" || len(s) > 63 || strings.ContainsFunc(s, other), "%s: %q must consist of 1 to 63 lowercase letters, digits and hyphens", field, clip(s, 80))
+	p.add(s == "" || len(s) > 63 || strings.ContainsFunc(s, other),
+		"%s: %.80q must consist of 1 to 63 lowercase letters, digits and hyphens", field, s)
 }
 
 // text checks that s is a single line of valid UTF-8 with at most limit bytes.
 func (p *problems) text(field, s string, limit int) {
 	p.add(len(s) > limit, "%s: is %d bytes long, but must be at most %d", field, len(s), limit)
-	p.add(!utf8.ValidString(s), "%s: %q is not valid UTF-8", field, clip(s, 80))
-	p.add(strings.ContainsFunc(s, unprintable), "%s: %q must not contain control characters", field, clip(s, 80))
-}
-
-// clip truncates s to n bytes, adding an ellipsis if it was longer.
-func clip(s string, n int) string {
-	if len(s) <= n {
-		return s
-	}
-	return s[:n] + "…"
+	p.add(!utf8.ValidString(s), "%s: %.80q is not valid UTF-8", field, s)
+	p.add(strings.ContainsFunc(s, unprintable), "%s: %.80q must not contain control characters", field, s)
 }

@@ -20,6 +20,8 @@ type Context struct {
 	TTL time.Duration `json:"ttl,omitempty"`
 	// UncountedTTL is the longest one of those that have no APIs, so that gateways count no requests for them.
 	UncountedTTL time.Duration `json:"uncountedTtl,omitempty"`
+	// Warning describes an effect of the drill that outlasts it.
+	Warning string `json:"warning,omitempty"`
 	// DNSOnly is true if no node had the gateway role.
 	DNSOnly bool `json:"dnsOnly,omitempty"`
 }
@@ -144,6 +146,7 @@ func (r *Report) factsTable() *table {
 		{"Host names", hosts},
 		{"Location", s.Location.Label()},
 		{"Mode", fmt.Sprintf("%s, for %s", s.Mode, duration(s.For))},
+		{"Warning", c.Warning},
 		{"Meridian version", c.Version},
 	} {
 		if row[1] != "" {

@@ -1,9 +1,7 @@
 package drill
 
 import (
-	"bytes"
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -14,8 +12,6 @@ const (
 	MaxLog   = 12 << 20 // maximum size of an encoded NodeLog, in bytes
 	maxNodes = 256
 )
-
-var errOtherDrill = errors.New("the log belongs to a different drill")
 
 // Timeline has the measurements of one drill from all nodes.
 type Timeline struct {
@@ -63,43 +59,27 @@ func ClockOffset(sent, read, received Stamp) (ahead, uncertainty time.Duration) 
 
 // Add adds a node's log to the timeline and converts its timestamps to the local clock. ahead and
 // uncertainty are the results of ClockOffset for that node.
-//
-// If the timeline already has a log from the node, the longer one is kept. The order of calls
-// therefore does not matter.
+// It replaces an earlier log of the same node.
 func (t *Timeline) Add(log NodeLog, ahead, uncertainty time.Duration) error {
 	if log.Drill != t.Spec.ID {
-		return fmt.Errorf("adding log of node %q: %w: %q instead of %q", clip(log.Node, 80), errOtherDrill, clip(log.Drill, 80), t.Spec.ID)
+		return fmt.Errorf("adding log of node %.80q: it belongs to drill %.80q", log.Node, log.Drill)
 	}
 	log = log.shifted(-Stamp(ahead.Milliseconds()))
 	log.Uncertainty = max(log.Uncertainty, uncertainty.Milliseconds())
 	if err := log.Validate(); err != nil {
-		return fmt.Errorf("adding log of node %q: %w", clip(log.Node, 80), err)
+		return fmt.Errorf("adding log of node %.80q: %w", log.Node, err)
 	}
 	i, found := slices.BinarySearchFunc(t.Nodes, log.Node, func(l NodeLog, node string) int { return cmp.Compare(l.Node, node) })
 	switch {
-	case found && supersedes(log, t.Nodes[i]):
-		t.Nodes[i] = log
 	case found:
+		t.Nodes[i] = log
 	case len(t.Nodes) >= maxNodes:
-		return fmt.Errorf("adding log of node %q: the timeline already has %d logs, and the limit is %d", clip(log.Node, 80), len(t.Nodes), maxNodes)
+		return fmt.Errorf("adding log of node %.80q: the timeline already has %d logs, and the limit is %d",
+			log.Node, len(t.Nodes), maxNodes)
 	default:
 		t.Nodes = slices.Insert(t.Nodes, i, log)
 	}
 	return nil
-}
-
-// supersedes reports whether log a should replace log b of the same node. The longer log wins, and
-// ties are broken deterministically.
-func supersedes(a, b NodeLog) bool {
-	if c := cmp.Or(
-		cmp.Compare(a.end(), b.end()), cmp.Compare(len(a.Marks), len(b.Marks)), cmp.Compare(len(a.Samples), len(b.Samples)),
-		cmp.Compare(len(a.Networks), len(b.Networks)),
-	); c != 0 {
-		return c > 0
-	}
-	x, _ := a.Encode() // validated logs always encode
-	y, _ := b.Encode()
-	return bytes.Compare(x, y) > 0
 }
 
 // shifted returns the log with an offset added to every timestamp.

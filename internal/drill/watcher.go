@@ -24,7 +24,7 @@ type WatcherOptions struct {
 	// Watcher.
 	Read       func(drill string, reading Reading)
 	Logger     *slog.Logger
-	Registerer prometheus.Registerer
+	Registerer prometheus.Registerer // optional
 }
 
 // Watcher polls the abort signals of running drills. It uses fixed intervals without jitter, to
@@ -59,6 +59,9 @@ func NewWatcher(o WatcherOptions) (*Watcher, error) {
 		}),
 	}
 	for _, c := range []prometheus.Collector{w.watched, w.readings, w.aborts} {
+		if o.Registerer == nil {
+			break
+		}
 		if err := o.Registerer.Register(c); err != nil {
 			return nil, fmt.Errorf("creating drill watcher: registering drill metrics: %w", err)
 		}

@@ -12,6 +12,7 @@ import (
 	"meridian/gateway/pipeline"
 	"meridian/gateway/stats"
 	"meridian/healthprobe"
+	"meridian/internal/drill"
 	"meridian/internal/network/dnswire"
 	"meridian/node/base"
 	"meridian/node/base/lifecycle"
@@ -21,6 +22,7 @@ import (
 	"meridian/node/decide/drillrunner"
 	"meridian/node/decide/failovercheck"
 	"meridian/node/decide/headroom"
+	"meridian/node/decide/playbookrunner"
 	"meridian/node/decide/preview"
 	"meridian/node/decide/scaling"
 	"meridian/node/decide/steering"
@@ -45,21 +47,28 @@ type Stage struct {
 	Headroom  *headroom.Service
 	Forecasts *preview.Forecasts
 	Drills    *drillrunner.Runner
+	Playbooks *playbookrunner.Runner // lists and starts the other drills too
 }
 
-// Feedback is the traffic that this stage reads in the serve stage. It must not be called while stages are built.
+// Feedback is the traffic that this stage reads in later stages. It must not be called while stages are built.
 type Feedback interface {
 	Server() *dnsserver.Server // returns nil without the dns role
 	Pipeline() *pipeline.Pipeline
 	ArrivalsOf(context.Context, *snapshot.Live, routing.LocationName) *api.Arrivals
+	History(ctx context.Context, since, until time.Time, read func(*drill.History)) ([]string, error)
 	GatewayCounters
+	Timeline
+}
+
+// Timeline lists the events of the cluster.
+type Timeline interface {
+	Query(context.Context, api.EventQuery) (api.Events, error)
 }
 
 // GatewayCounters counts the requests of this node.
 type GatewayCounters interface {
 	Gateway() *gateway.Gateway // returns nil without the gateway role
 	Counts() stats.Counts
-	ProfileCounts(name routing.ProfileName, detailed bool) stats.ProfileCounts
 	Counters() *stats.Recorder
 }
 
@@ -84,10 +93,10 @@ func New(b *base.Stage, st *state.Stage, d *declare.Stage, o *observe.Stage, fb 
 		return nil, err
 	}
 	b.Group.OnStart(lifecycle.Run, room.Start)
-	drills, err := newDrills(b, st, d, o, fb, elections, scaler, room)
+	drills, playbooks, err := newDrills(b, st, d, o, fb, elections, scaler, room)
 	return &Stage{
 		Gates: gates, Steering: moves, Active: elections, Scaling: scaler, Headroom: room,
-		Forecasts: forecasts.WithSteering(room.Steering), Drills: drills,
+		Forecasts: forecasts.WithSteering(room.Steering), Drills: drills, Playbooks: playbooks,
 	}, err
 }
 
@@ -150,7 +159,8 @@ func newActive(b *base.Stage, st *state.Stage, o *observe.Stage, fb Feedback) *a
 	s := active.New(active.Options{
 		Self: b.Describe(), Cluster: b.Members, Live: st.Publisher.Load, Publish: st.Publisher.UpdateActive,
 		Join: join, Leaving: b.Self.Leaving, Recheck: o.Observer.Recheck, Prober: o.Observer.Prober,
-		Event: st.Journal.StateEvent, Group: b.Group, State: b.Files, Logger: b.Log.With("component", "active"),
+		Event: st.Journal.StateEvent, Record: st.Journal.Record,
+		Group: b.Group, State: b.Files, Logger: b.Log.With("component", "active"),
 		Backends: func(profile routing.ProfileName) pipeline.Readiness {
 			if fb.Gateway() == nil {
 				return pipeline.NotProbed
@@ -214,21 +224,33 @@ func newFailoverCheck(b *base.Stage, st *state.Stage, o *observe.Stage) *failove
 func newDrills(
 	b *base.Stage, st *state.Stage, d *declare.Stage, o *observe.Stage, fb Feedback,
 	elections *active.Service, scaler *scaling.Scaler, room *headroom.Service,
-) (*drillrunner.Runner, error) {
+) (r *drillrunner.Runner, playbooks *playbookrunner.Runner, err error) {
 	c, check := b.Config, newFailoverCheck(b, st, o)
-	r, err := drillrunner.New(drillrunner.Options{
+	r, err = drillrunner.New(drillrunner.Options{
 		Node: c.Name, Location: c.Location, Roles: c.Roles, Transport: state.GuardedTransport(b),
 		Snapshots: st.Publisher, Peers: b.Members, Owners: b.Owners, Primary: d.Plans.Role.Primary,
-		GatewayCounts: fb.Counts, ProfileCounts: fb.ProfileCounts, Counters: fb.Counters, Arrivals: fb.ArrivalsOf,
+		GatewayCounts: fb.Counts, Counters: fb.Counters, Arrivals: fb.ArrivalsOf,
 		Forecast: room.Drill, Gateways: room.Gateways, Reserve: scaler.Reserve, Override: d.Overrides.Execute,
 		ClientRates: o.Load.ClientRates, Gatherer: st.Publisher.Gatherer(b.Registry), Record: st.Journal.Record,
-		Group: b.Group, State: b.Files, Logger: b.Log, Registerer: b.Registry, Random: b.System.Random("drills"),
+		Group: b.Group, State: b.Files, Logger: b.Log, Registerer: b.Registry,
+		History: b.History, Refresh: b.HistoryPeers.Refresh, Events: fb.Query,
+		Playbooks: func(profile routing.ProfileName) []drill.Spec { return playbooks.Running(profile) },
 		Obstacle: func(location routing.LocationName, profile routing.ProfileName) string {
 			return cmp.Or(check.Obstacle(location, profile), elections.Obstacle(location, profile))
 		},
 	})
+	if err != nil {
+		return nil, nil, err
+	}
 	st.Inputs.Prepare = r.CountBefore
 	st.AfterSnapshot.Add(func(_, next *snapshot.Live) { r.Follow(next) })
 	b.Group.Periodic(lifecycle.Announce, "drills", observer.Interval, r.Measure)
-	return r, err
+	playbooks, err = playbookrunner.New(playbookrunner.Options{
+		Node: c.Name, Records: b.Records, Members: b.Members, Snapshots: st.Publisher, Drills: r, Elections: elections,
+		Override: d.Overrides.Execute, Secret: d.SecretValues.Value, Transport: state.GuardedTransport(b),
+		History: fb.History, Record: st.Journal.Record, Group: b.Group, Logger: b.Log.With("component", "playbook"),
+	})
+	b.Group.Periodic(lifecycle.Run, "playbooks", time.Second, playbooks.Watch)
+	st.Problems.Add(playbooks.Problems)
+	return r, playbooks, err
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"encoding/json"
 
+	"meridian/admin/api"
+	"meridian/cluster/intent"
 	"meridian/gateway"
 	"meridian/gateway/l4"
 	"meridian/gateway/policy/limit"
@@ -18,6 +20,8 @@ import (
 type Feedback interface {
 	Probes
 	Elections
+	Playbooks
+	Forecasts
 	Servers
 }
 
@@ -31,6 +35,16 @@ type Probes interface {
 type Elections interface {
 	IsActive(routing.ProfileName, routing.LocationName) bool
 	ActivationDetail(routing.ProfileName, routing.LocationName) json.RawMessage
+}
+
+// Playbooks is implemented by the decide stage.
+type Playbooks interface {
+	Promoting(routing.ProfileName) (run string)
+}
+
+// Forecasts is implemented by the decide stage.
+type Forecasts interface {
+	ForecastCommands(ctx context.Context, commands []intent.Command, only []string) (api.Forecast, error)
 }
 
 // Servers is implemented by the serve stage.

@@ -1,11 +1,13 @@
 package declare
 
 import (
+	"context"
 	"time"
 
 	"meridian/admin/api"
 	"meridian/configs"
 	"meridian/configs/nodefile"
+	"meridian/healthprobe"
 	"meridian/node/base"
 	"meridian/node/base/lifecycle"
 	"meridian/node/base/statefile"
@@ -44,7 +46,14 @@ func New(b *base.Stage, st *state.Stage, fb Feedback) (*Stage, error) {
 	consumers := subscriptions.New(subscriptions.Options{Node: c.Name, Records: b.Records, Serving: st.Publisher.Serving})
 	switches := overrides.New(overrides.Options{
 		Node: c.Name, Table: b.Overrides, Members: b.Members, Delivery: b.Records, Publisher: st.Publisher,
-		CheckRelay: fb.Relayable, IsActive: fb.IsActive, ActivationDetail: fb.ActivationDetail,
+		CheckRelay: fb.Relayable, IsActive: fb.IsActive, ActivationDetail: fb.ActivationDetail, Promoting: fb.Promoting,
+		Forecast: fb.ForecastCommands,
+		Probe: func(ctx context.Context, t healthprobe.Target) healthprobe.Result {
+			if p := fb.Prober(); p != nil {
+				return p.Probe(ctx, t)
+			}
+			return healthprobe.Result{Reason: healthprobe.ReasonLocal}
+		},
 	})
 	texts := newChallenges(b, st)
 	keys, err := newDNSSEC(b, st, fb, values)

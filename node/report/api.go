@@ -47,7 +47,7 @@ func (r *Stage) NewAPI(
 		Subscriptions: d.Subscriptions, Secrets: d.Secrets, Tokens: d.Secrets, Identities: d.Access,
 		Records: d.Challenges, DNSSEC: d.DNSSEC, Backup: d.Backups,
 		Traffic: o.Load, Latency: learned, LatencyEdit: learned, Steering: dc.Steering, Active: dc.Active,
-		Drills: dc.Drills, Reports: dc.Drills, Forecasts: dc.Forecasts, Autoscale: dc.Scaling,
+		Drills: dc.Playbooks, Reports: dc.Playbooks, Playbooks: dc.Playbooks, Forecasts: dc.Forecasts, Autoscale: dc.Scaling,
 		Backends: s.Inspector, Listeners: s.Inspector, Requests: s.Inspector, Cache: s.Inspector,
 		Zone: s.DNS.Delegation(), Certificates: s.Certificates, BGP: s.Routes,
 		Timeline: r.Timeline, Notified: r.Notifier, Audit: r.audit.Query, Replay: r.newReplayer(b, st, d),

@@ -59,7 +59,7 @@ func New(
 	notifier, err := notify.New(notify.Options{
 		Node: c.Name, Location: c.Location, Timing: timing, Transport: state.GuardedTransport(b),
 		Records: b.Records, Heads: b.Heads, Members: b.Members, Owners: b.Owners, Serving: st.Publisher.Serving,
-		Findings: tracker.Findings, Drills: dc.Drills.Drills, LacksMajority: finder.LacksMajority, Causes: finder.Group,
+		Findings: tracker.Findings, Drills: dc.Playbooks.Drills, LacksMajority: finder.LacksMajority, Causes: finder.Group,
 		Event: st.Journal.Event, Group: b.Group, Logger: b.Log, Registerer: b.Registry,
 	})
 	b.Group.OnStart(lifecycle.Notify, notifier.Start)

@@ -2,6 +2,7 @@ package serve
 
 import (
 	"context"
+	"crypto/x509"
 	"slices"
 	"time"
 
@@ -180,16 +181,21 @@ func newCertificates(b *base.Stage, st *state.Stage, d *declare.Stage, o *observ
 		Records: b.Records, Members: b.Members, Owners: b.Owners, Challenges: d.Challenges, Allowed: state.Guard(b),
 		Live: st.Publisher.Load, Ring: d.SecretValues.Ring, Secret: d.SecretValues.Value, TimeFor: b.Clocks.TimeFor,
 		Event: st.Journal.Event, Group: b.Group, Logger: b.Log, Registerer: b.Registry,
+		Changed: sockets.CertificatesChanged,
 	})
 	st.OnSnapshot.Add(certs.Follow)
 	st.Reporter.Fill.Add(func(r *nodereport.Report, _ *snapshot.Live) { r.Certificates = certs.CanOrder() })
 	st.Problems.Add(func(*snapshot.Live) []api.Problem { return certs.Problems(time.Now()) })
 	if g != nil && slices.ContainsFunc(g.Listen, func(l nodefile.GatewayListener) bool { return l.TLS != nil }) {
+		validity := &certificates.Validity{
+			Presented: func(host string) *x509.Certificate { return sockets.Gateway().Certificates().For(host) },
+			Version:   func() string { return sockets.Gateway().Certificates().Version() },
+			TimeFor:   b.Clocks.TimeFor,
+		}
 		o.Needs.Add(func(l *snapshot.Live) []readiness.Need {
 			if sockets.Gateway() == nil {
 				return certs.Missing()
 			}
-			validity := certificates.Validity{Presented: sockets.Gateway().Certificates().For, TimeFor: b.Clocks.TimeFor}
 			return slices.Concat(certs.Missing(), validity.Missing(l.Service, time.Now()))
 		})
 	}

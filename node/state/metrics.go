@@ -7,7 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
-	"meridian/node/base/scrape"
+	"meridian/internal/scrape"
 	"meridian/node/state/snapshot"
 	"meridian/routing"
 )

@@ -83,6 +83,11 @@ func New(b *base.Stage, atlas func(geo.Options) (snapshot.Atlas, error), first F
 		st.OnSnapshot.Add(first)
 	}
 	st.OnSnapshot.Add(events.Published)
+	b.Group.Periodic(lifecycle.Run, "planned work", time.Second, func() {
+		if l := st.Publisher.Load(); l != nil {
+			events.RecordOverdue(l)
+		}
+	})
 	st.Problems.Add(func(*snapshot.Live) []api.Problem {
 		return append(b.History.Problems(), b.Clocks.Problems(time.Now())...)
 	})

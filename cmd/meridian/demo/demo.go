@@ -16,6 +16,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"meridian/admin/api"
 	"meridian/internal/backoff"
 )
 
@@ -32,7 +33,7 @@ type Options struct {
 	// location, and 0 picks a free port.
 	DNSPort, GatewayPort, AdminPort int
 
-	// Runtime is the directory for the control socket. It is created with mode 0700, and
+	// Runtime is the directory for the control and admin sockets. It is created with mode 0700, and
 	// defaults to RuntimeDir().
 	Runtime string
 
@@ -165,7 +166,10 @@ func (d *Demo) Start(ctx context.Context) error {
 	if err := g.Wait(); err != nil {
 		return err
 	}
-	var err error
+	_, err := d.sites[0].api.SetSecret(ctx, "ops-key", newKey(), api.ChangeOptions{Reason: "signs the playbook's calls"})
+	if err != nil {
+		return fmt.Errorf("creating the playbook's signing key: %w", err)
+	}
 	if d.homes, err = sweep(d.sites[0], sampleClients()); err != nil {
 		return err
 	}

@@ -14,6 +14,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -22,6 +23,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"meridian/admin/api"
 	"meridian/internal/testing/envtest"
 	"meridian/internal/testing/leaktest"
 	"meridian/internal/testing/longtest"
@@ -141,7 +143,35 @@ func TestDemo(t *testing.T) {
 			t.Errorf("got %v, want it to say that one runs already", err)
 		}
 	})
-	t.Run("stop and start", func(t *testing.T) { checkStopAndStart(t, d, out) })
+	t.Run("links", func(t *testing.T) { checkDashboardLinks(t, d) })
+	order, all := api.TokenOrder{Name: "mine", Role: "viewer"}, api.ChangeOptions{Wait: api.WaitAll}
+	if _, err := d.sites[0].api.AddToken(t.Context(), order, all); err != nil {
+		t.Fatal(err)
+	}
+	t.Run("stop and start with a token", func(t *testing.T) { checkStopAndStart(t, d, out) })
+	t.Run("a disabled location", func(t *testing.T) { checkDisabledSite(t, d) })
+	t.Run("no refusals", func(t *testing.T) { checkNoRefusals(t, d) })
+}
+
+// checkDashboardLinks follows the links with which a dashboard suggests other nodes.
+func checkDashboardLinks(t *testing.T, d *Demo) {
+	c := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: 10 * time.Second}
+	for _, s := range d.sites {
+		if page := get(t, c, hostPort(s.Addr, d.options.AdminPort), "/"); !strings.Contains(page, "main.js") {
+			t.Errorf("%s: got %s, want the dashboard", s.Display, page)
+		}
+	}
+}
+
+// checkNoRefusals checks that no node has refused one of the demo's own requests.
+func checkNoRefusals(t *testing.T, d *Demo) {
+	for _, s := range d.sites {
+		log, err := s.api.Audit(t.Context(), 0, 0)
+		refused := slices.ContainsFunc(log.Entries, func(e api.AuditEntry) bool { return e.Outcome != "done" })
+		if err != nil || refused {
+			t.Errorf("%s: got %+v, %v, want no refusals", s.Display, log.Entries, err)
+		}
+	}
 }
 
 // checkCountries checks that each name server sends the sample clients to the nearest
@@ -197,6 +227,30 @@ func get(t *testing.T, c *http.Client, address, path string) string {
 		t.Errorf("%s: got %s, %v", path, resp.Status, err)
 	}
 	return string(body)
+}
+
+// checkDisabledSite checks that the demo does not wait for status 200 from a disabled gateway. It also previews a
+// share, which must not depend on the few networks that the demo has queried for.
+func checkDisabledSite(t *testing.T, d *Demo) {
+	s, all := d.sites[2], api.ChangeOptions{Wait: api.WaitAll}
+	fifth := api.LocationPatch{DisableGateway: new(true), Share: "20%"}
+	c, err := s.api.PatchLocation(t.Context(), string(s.ID), fifth, api.ChangeOptions{DryRun: true})
+	if err != nil || c.Forecast == nil {
+		t.Fatalf("got %+v and %v, want a forecast", c, err)
+	}
+	for _, l := range c.Forecast.Locations {
+		if left := l.After / l.Before; l.ID == string(s.ID) && (left < 0.75 || left > 0.85) {
+			t.Errorf("got %+v, want a fifth of the clients to move", l)
+		}
+	}
+	for _, disabled := range []bool{true, false} {
+		if _, err := s.api.PatchLocation(t.Context(), string(s.ID), api.LocationPatch{DisableGateway: &disabled}, all); err != nil {
+			t.Fatal(err)
+		}
+		if ok, err := s.gatewayResponds(t.Context()); !ok || err != nil {
+			t.Errorf("disabled %t: got %t and %v, want the gateway to count as started", disabled, ok, err)
+		}
+	}
 }
 
 // checkStopAndStart checks that killing and starting a node moves its clients within

@@ -50,6 +50,7 @@ type templateData struct {
 	Places                      []place
 	Place                       place
 	Others                      []place
+	Socket                      string   // path of the admin socket in Place
 	Backend                     string   // host:port
 	Backends                    []string // host:port for each of Places
 	UnitCommand                 []string // command that runs an additional gateway in Place
@@ -62,6 +63,12 @@ type templateData struct {
 func nodeFile(dir string, p place) string { return filepath.Join(dir, string(p.ID)+".yaml") }
 
 func unitFile(dir string, p place) string { return filepath.Join(dir, string(p.ID)+"-unit.yaml") }
+
+// adminSocket returns the path of a node's admin socket. It is next to the control socket, because the
+// path of the demo's directory may be too long for one.
+func adminSocket(o Options, p place) string {
+	return filepath.Join(o.Runtime, fmt.Sprintf("%d-%d.sock", o.DNSPort, slices.Index(places(), p)+1))
+}
 
 // writeDocuments writes the service document, the node files and the keys to dir, and
 // returns the path of the service document. backends holds a host:port for each of
@@ -80,7 +87,7 @@ func writeDocuments(dir string, o Options, backends []string) (string, error) {
 		return "", err
 	}
 	for i, p := range f.Places {
-		f.Place, f.Backend = p, backends[i]
+		f.Place, f.Backend, f.Socket = p, backends[i], adminSocket(o, p)
 		f.Others = slices.DeleteFunc(places(), func(o place) bool { return o == p })
 		f.UnitCommand = append(slices.Clone(o.Program), "serve", "-c", unitFile(dir, p))
 		if err := errors.Join(render(t, "node.yaml.tmpl", nodeFile(dir, p), f), render(t, "unit.yaml.tmpl", unitFile(dir, p), f)); err != nil {
@@ -90,11 +97,15 @@ func writeDocuments(dir string, o Options, backends []string) (string, error) {
 	return service, nil
 }
 
-// writeKey writes a random 32-byte key, encoded as base64.
-func writeKey(dir, name string) error {
+// newKey returns a random 32-byte key, encoded as base64.
+func newKey() []byte {
 	var key [32]byte
 	_, _ = rand.Read(key[:]) // never fails
-	return replaceFile(filepath.Join(dir, name), []byte(base64.StdEncoding.EncodeToString(key[:])+"\n"))
+	return base64.StdEncoding.AppendEncode(nil, key[:])
+}
+
+func writeKey(dir, name string) error {
+	return replaceFile(filepath.Join(dir, name), append(newKey(), '\n'))
 }
 
 func render(t *template.Template, name, to string, f templateData) error {

@@ -9,13 +9,14 @@ import (
 )
 
 // TestDocuments checks that the demo's configuration passes "meridian check" without
-// warnings.
+// warnings, apart from the one that secrets cannot be looked up.
 func TestDocuments(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv("MERIDIAN_UNIT", "2") // used by the node file of additional gateways
 	program := builtProgram(t)
 	o := Options{
 		DNSPort: 5300, GatewayPort: 8080, AdminPort: 8053, gossipPort: 7946, peerPort: 7947, Program: []string{program},
+		Runtime: dir,
 	}
 	service, err := writeDocuments(dir, o, []string{"127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3"})
 	if err != nil {
@@ -27,7 +28,8 @@ func TestDocuments(t *testing.T) {
 	}
 	for _, file := range files {
 		out, err := exec.Command(program, "check", file).CombinedOutput()
-		if err != nil || bytes.Contains(out, []byte("warning")) {
+		known := bytes.Count(out, []byte("secrets can only be looked up on a running node"))
+		if err != nil || bytes.Count(out, []byte("warning")) > known {
 			t.Errorf("%s: got %v and\n%s", file, err, out)
 		}
 	}

@@ -18,6 +18,7 @@ func (d *Demo) Guide(w io.Writer) {
 	}
 	printLine(w, "document   %s (the primary reloads it when you save it)", d.service)
 	printLine(w, "logs       %s", d.dir)
+	printLine(w, "socket     unix://%s (use it as --server if you have created a token)", d.sites[0].socket)
 	printLine(w, "\nTry these commands in another terminal:")
 	d.guideQueries(w)
 	d.guideCommands(w)
@@ -45,6 +46,7 @@ func (d *Demo) guideCommands(w io.Writer) {
 	printLine(w, "  %s health%s", me, ask)
 	printLine(w, "  %s --server %s location disable westus2 --reason demo   # works on any node; late requests are relayed", me, d.sites[1].admin)
 	printLine(w, "  %s --server %s location enable westus2", me, d.sites[2].admin)
+	printLine(w, "  %s drill start --playbook leave-japan --dry-run%s   # or rehearse it in the dashboard", me, ask)
 	printLine(w, "  %s demo stop westeurope%s   # kill a node and measure the failover", me, d.portFlag())
 	printLine(w, "  %s demo start westeurope%s", me, d.portFlag())
 	printLine(w, "  %s demo load japaneast%s   # scale up to three gateways and back", me, d.portFlag())

@@ -23,10 +23,11 @@ type socket struct {
 
 // sockets lists the ports that the demo binds.
 func sockets(o *Options) []socket {
-	var gateways, admins []netip.Addr
+	var gateways []netip.Addr
 	for _, p := range places() {
-		gateways, admins = append(gateways, p.Addr), append(admins, p.Admin)
+		gateways = append(gateways, p.Addr)
 	}
+	admins := append([]netip.Addr{places()[0].Admin}, gateways...)
 	return []socket{
 		{&o.DNSPort, DefaultDNSPort, "--dns-port", gateways, []string{"udp", "tcp"}},
 		{&o.GatewayPort, DefaultGatewayPort, "--gateway-port", gateways, []string{"tcp"}},

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -22,16 +23,18 @@ type site struct {
 	dns     string // host:port of the name server
 	gateway string // host:port of the gateway
 	admin   string // host:port of the admin API
+	socket  string // path of the admin socket
 	backend *webServer
-	node    *process // name server, gateway, prober and admin API
-	api     *client.Client
+	alias   *webServer     // see newAdminAlias; nil if the admin API is at the node's own address
+	node    *process       // name server, gateway, prober and admin API
+	api     *client.Client // uses the socket, which keeps working after the user has created a token
 }
 
 // newSite starts a location's backend and prepares its node, without starting it.
 func newSite(p place, o Options, dir string) (*site, error) {
 	s := &site{
-		place: p,
-		dns:   hostPort(p.Addr, o.DNSPort), gateway: hostPort(p.Addr, o.GatewayPort), admin: hostPort(p.Admin, o.AdminPort),
+		place: p, socket: adminSocket(o, p),
+		dns: hostPort(p.Addr, o.DNSPort), gateway: hostPort(p.Addr, o.GatewayPort), admin: hostPort(p.Admin, o.AdminPort),
 		node: &process{
 			command: append(slices.Clip(o.Program), "serve", "--until-input-ends", "-c", nodeFile(dir, p)),
 			log:     filepath.Join(dir, string(p.ID)+".log"),
@@ -41,11 +44,16 @@ func newSite(p place, o Options, dir string) (*site, error) {
 		},
 	}
 	var err error
-	if s.api, err = client.New(client.Options{Servers: []string{s.admin}}); err != nil {
+	if s.api, err = client.New(client.Options{Servers: []string{"unix://" + s.socket}}); err != nil {
 		return nil, err
 	}
 	if s.backend, err = newBackend(p); err != nil {
 		return nil, fmt.Errorf("starting the backend in %s: %w", p.Display, err)
+	}
+	if p.Admin != p.Addr {
+		if s.alias, err = newAdminAlias(hostPort(p.Addr, o.AdminPort), s.admin); err != nil {
+			return nil, errors.Join(err, s.backend.shutdown(context.Background()))
+		}
 	}
 	return s, nil
 }
@@ -78,6 +86,10 @@ func (s *site) await(ctx context.Context, within time.Duration, what string, hol
 func (s *site) shutdown(ctx context.Context) error {
 	_, err := s.node.kill()
 	s.api.Close()
+	_ = os.Remove(s.socket) // the node may not have created it
+	if s.alias != nil {
+		err = errors.Join(err, s.alias.shutdown(ctx))
+	}
 	return errors.Join(err, s.backend.shutdown(ctx))
 }
 
@@ -114,7 +126,7 @@ func (s *site) allUp(ctx context.Context) (bool, error) {
 	return err == nil && !slices.ContainsFunc(places(), missing), err
 }
 
-// gatewayResponds reports whether the location's gateway responds with status 200.
+// gatewayResponds reports whether the location's gateway responds, with status 200 unless it is disabled.
 func (s *site) gatewayResponds(ctx context.Context) (bool, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+s.gateway+"/status", http.NoBody)
 	if err != nil {
@@ -125,7 +137,8 @@ func (s *site) gatewayResponds(ctx context.Context) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	return resp.StatusCode == http.StatusOK, resp.Body.Close()
+	enabled, err := s.enabled(ctx, s.ID)
+	return resp.StatusCode == http.StatusOK || !enabled, errors.Join(err, resp.Body.Close())
 }
 
 // hasStatus reports whether the node gives a target the given health status.

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"net/http/httputil"
 	"os"
 	"time"
 
@@ -68,4 +69,21 @@ func newBackend(p place) (*webServer, error) {
 		w.Header().Set("Content-Type", "application/json")
 		_ = json.NewEncoder(w).Encode(sampleResponse{p.Display, r.URL.Path, r.Header.Get("X-Forwarded-For")}) // fails only if the client has disconnected
 	})), nil
+}
+
+// newAdminAlias serves the admin API at a node's own address too, because other dashboards link to that. It
+// redirects browsers, and forwards the calls of commands, which follow no redirects.
+func newAdminAlias(address, admin string) (*webServer, error) {
+	l, err := net.Listen("tcp", address)
+	if err != nil {
+		return nil, err
+	}
+	mux := http.NewServeMux()
+	mux.Handle("GET /{$}", http.RedirectHandler("http://"+admin+"/", http.StatusFound))
+	mux.Handle("/", &httputil.ReverseProxy{
+		Rewrite:      func(r *httputil.ProxyRequest) { r.Out.URL.Scheme, r.Out.URL.Host = "http", admin },
+		Transport:    &http.Transport{DisableKeepAlives: true},
+		ErrorHandler: func(http.ResponseWriter, *http.Request, error) { panic(http.ErrAbortHandler) }, // as if it were down
+	})
+	return serveWeb(l, mux), nil
 }

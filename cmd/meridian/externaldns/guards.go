@@ -7,9 +7,6 @@ import (
 	"meridian/admin/api"
 )
 
-// maxProfiles is the most that the admin API lists.
-const maxProfiles = 10000
-
 // listing classifies the last list of names that Kubernetes asked for.
 type listing int
 
@@ -84,7 +81,7 @@ func (p *Provider) guard(ctx context.Context, s *snapshot, edits []*edit) error 
 }
 
 func (p *Provider) liveEndpoints(ctx context.Context) (map[string][]api.Endpoint, error) {
-	all, err := p.options.Client.Profiles(ctx, maxProfiles)
+	all, err := p.options.Client.Profiles(ctx)
 	out := map[string][]api.Endpoint{}
 	for i := range all.Profiles {
 		out[canonical(all.Profiles[i].FQDN)] = all.Profiles[i].Endpoints

@@ -73,6 +73,14 @@ type document struct {
 	keys      []string          // all wanted entries that belong to it
 }
 
+func (d *document) keySet() map[string]bool {
+	set := make(map[string]bool, len(d.keys))
+	for _, key := range d.keys {
+		set[key] = true
+	}
+	return set
+}
+
 // apply changes the values of the documents, by file name. New objects that nothing uses go into the file into.
 func (r *rewrite) apply(documents map[string]object, main, into string) {
 	if !r.have.bundle.Partial {
@@ -105,6 +113,7 @@ func (r *rewrite) apply(documents map[string]object, main, into string) {
 
 // updateEntries changes and deletes the entries that a document has, and returns the keys of all its objects.
 func (r *rewrite) updateEntries(d *document) (keys []string) {
+	ofServices := d.keySet()
 	for _, list := range yamldoc.IncludableLists()[1:] { // all but services
 		var kept []any
 		for _, entry := range asList(d.values[list]) {
@@ -113,7 +122,7 @@ func (r *rewrite) updateEntries(d *document) (keys []string) {
 			if want == nil {
 				continue
 			}
-			if slices.Contains(d.keys, key) || !reflect.DeepEqual(have, want) {
+			if ofServices[key] || !reflect.DeepEqual(have, want) {
 				entry = patch(entry, d.relative(have), d.relative(overlay(want, d.generated[key], asObject(entry))))
 			}
 			if becameEmpty := len(asObject(entry)) == 1 && !reflect.DeepEqual(have, want); !becameEmpty || d.generated[key] == nil {
@@ -140,10 +149,7 @@ func (r *rewrite) claim(d *document, keys []string) {
 
 // appendEntries adds the entries of a document that are neither written nor fully generated.
 func (r *rewrite) appendEntries(d *document) {
-	missing := map[string]bool{}
-	for _, key := range d.keys {
-		missing[key] = true
-	}
+	missing := d.keySet()
 	for list, entries := range d.values {
 		for _, entry := range asList(entries) {
 			delete(missing, r.key(list, asObject(entry)["name"]))

@@ -19,14 +19,15 @@ func (r *rewrite) updateServices(d *document) {
 	var kept []any
 	for _, value := range asList(d.values["services"]) {
 		entry, fits := asObject(value), true
-		before := r.expand(entry)
-		keys := slices.Sorted(maps.Keys(before))
+		objects := r.expand(entry)
+		keys := slices.Sorted(maps.Keys(objects))
 		if slices.ContainsFunc(keys, func(key string) bool { return !reflect.DeepEqual(r.have.entries[key], r.want.entries[key]) }) {
-			entry, fits = r.fit(entry, before)
+			entry, fits = r.fit(entry, objects)
+			objects = r.expand(entry)
 		}
 		if d.keys = append(d.keys, keys...); fits {
 			kept = append(kept, entry)
-			r.generate(d, entry)
+			r.generate(d, objects)
 		}
 	}
 	d.setList("services", kept)
@@ -40,13 +41,14 @@ func (r *rewrite) addServices(d *document) {
 		}
 		if entry, fits := r.fit(object{"name": p.Name}, nil); fits {
 			d.values["services"] = append(asList(d.values["services"]), entry)
-			r.generate(d, entry)
+			r.generate(d, r.expand(entry))
 		}
 	}
 }
 
-func (r *rewrite) generate(d *document, entry object) {
-	for key, value := range r.expand(entry) {
+// generate records that a service of a document stands for objects.
+func (r *rewrite) generate(d *document, objects map[string]object) {
+	for key, value := range objects {
 		d.generated[key], d.keys, r.unplaced[key] = value, append(d.keys, key), false
 	}
 }

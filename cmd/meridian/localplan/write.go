@@ -30,6 +30,9 @@ func (p *Files) Add(changes []api.ResourceChange, into string) (string, error) {
 // Write changes the texts in memory so that they load to want, apart from the order of top-level lists and the
 // spelling of records. A new object goes into the file of an object that uses it, or else into the main file.
 func (p *Files) Write(want *configs.Bundle) error {
+	if want.Hash == p.Bundle.Hash {
+		return nil
+	}
 	_, err := p.write(want, "", false)
 	return err
 }

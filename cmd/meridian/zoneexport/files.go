@@ -40,9 +40,9 @@ func Load(ctx context.Context, c *client.Client, file string, o *Options) (*conf
 	return s, err
 }
 
-// fetchProfiles returns the state of all profiles, including those beyond the limit of the list.
+// fetchProfiles returns the state of all profiles, including those that the list leaves out.
 func fetchProfiles(ctx context.Context, c *client.Client, s *configs.Service) ([]api.Profile, error) {
-	list, err := c.Profiles(ctx, 0)
+	list, err := c.Profiles(ctx)
 	if err != nil {
 		return nil, err
 	}

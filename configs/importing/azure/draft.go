@@ -1,7 +1,6 @@
 package azure
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
 	"regexp"
@@ -147,14 +146,12 @@ func (d *draft) document() ([]byte, []importing.File) {
 	if len(d.live[profiles]) > 0 && len(d.live[locations])+len(d.live[apis]) == 0 {
 		doc.Set("generatedNames", "used") // locations that are added for name servers must not create a service
 	}
-	var b bytes.Buffer
-	encoder := json.NewEncoder(&b)
-	encoder.SetEscapeHTML(false)
-	if encoder.Encode(doc) != nil {
+	data, err := json.Marshal(doc)
+	if err != nil {
 		return nil, nil
 	}
 	slices.SortFunc(files, func(a, b importing.File) int { return cmp.Compare(a.Name, b.Name) })
-	return b.Bytes(), files
+	return data, files
 }
 
 // body returns an element in the form of the document.
@@ -255,7 +252,7 @@ func (d *draft) about(p importing.Problem) []*element {
 	if e == nil {
 		return nil
 	}
-	if part := entry(d.parts[e], match[3]); part != nil && match[3] != "" {
+	if part := entry(d.parts[e], match[3]); part != nil {
 		return []*element{part}
 	}
 	return []*element{e}

@@ -1,6 +1,7 @@
 package azure
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"unicode"
@@ -27,148 +28,126 @@ func expressionIn(s string) (text string, ok bool) {
 	return s[1 : len(s)-1], true
 }
 
-// parser reads an expression.
+// parser reads an expression. It keeps the first error, and sees no more text after it.
 type parser struct {
-	text  string
-	at    int
+	rest  string
 	depth int
+	err   error
 }
 
 // parseExpression reads the text between the brackets.
 func parseExpression(text string) (*expression, error) {
-	p := &parser{text: text}
-	e, err := p.expression()
-	if err != nil {
-		return nil, err
+	p := &parser{rest: text}
+	e := p.expression()
+	if p.rest != "" {
+		p.fail("unexpected %.40q after the expression", p.rest)
 	}
-	if p.space(); p.at < len(p.text) {
-		return nil, fmt.Errorf("unexpected %.40q after the expression", p.text[p.at:])
-	}
-	return e, nil
+	return e, p.err
 }
 
-func (p *parser) space() {
-	for p.at < len(p.text) && strings.ContainsRune(" \t\r\n", rune(p.text[p.at])) {
-		p.at++
-	}
+func (p *parser) fail(format string, args ...any) {
+	p.rest, p.err = "", cmp.Or(p.err, fmt.Errorf(format, args...))
 }
 
-// next reports whether c comes next, and if so reads it.
-func (p *parser) next(c byte) bool {
+func (p *parser) space() { p.rest = strings.TrimLeft(p.rest, " \t\r\n") }
+
+// next skips white space, and reads the token if it comes next.
+func (p *parser) next(token string) (found bool) {
 	p.space()
-	if p.at < len(p.text) && p.text[p.at] == c {
-		p.at++
-		return true
-	}
-	return false
+	p.rest, found = strings.CutPrefix(p.rest, token)
+	return found
 }
 
-func (p *parser) expression() (*expression, error) {
-	if p.depth++; p.depth > maxExpression {
-		return nil, fmt.Errorf("nested more than %d levels deep", maxExpression)
+func (p *parser) expect(token string) {
+	if !p.next(token) {
+		p.fail("expected %s at %.40q", token, p.rest)
 	}
-	defer func() { p.depth-- }()
-	e, err := p.primary()
-	for err == nil {
-		switch {
-		case p.next('.'):
-			name := p.name()
-			if name == "" {
-				return nil, fmt.Errorf("expected a name at %.40q", p.text[p.at:])
-			}
-			e = &expression{of: e, args: []*expression{{text: name}}}
-		case p.next('['):
-			index, problem := p.expression()
-			if problem != nil {
-				return nil, problem
-			}
-			if !p.next(']') {
-				return nil, fmt.Errorf("expected ] at %.40q", p.text[p.at:])
-			}
-			e = &expression{of: e, args: []*expression{index}}
-		default:
-			return e, nil
+}
+
+// take reads characters as long as they fit.
+func (p *parser) take(fits func(r rune, first bool) bool) (text string) {
+	end := len(p.rest)
+	for i, r := range p.rest {
+		if !fits(r, i == 0) {
+			end = i
+			break
 		}
 	}
-	return nil, err
+	text, p.rest = p.rest[:end], p.rest[end:]
+	return text
+}
+
+func (p *parser) expression() *expression {
+	if p.depth++; p.depth > maxExpression {
+		p.fail("nested more than %d levels deep", maxExpression)
+	}
+	defer func() { p.depth-- }()
+	for e := p.primary(); ; {
+		switch {
+		case p.next("."):
+			name := p.name()
+			if name == "" {
+				p.fail("expected a name at %.40q", p.rest)
+			}
+			e = &expression{of: e, args: []*expression{{text: name}}}
+		case p.next("["):
+			e = &expression{of: e, args: []*expression{p.expression()}}
+			p.expect("]")
+		default:
+			return e
+		}
+	}
 }
 
 // primary reads a string, a number or a call.
-func (p *parser) primary() (*expression, error) {
-	if p.next('\'') {
-		return p.quoted()
+func (p *parser) primary() *expression {
+	if p.next("'") {
+		return &expression{text: p.quoted()}
 	}
-	start := p.at
-	if number := p.number(); number != "" {
-		return &expression{text: number, num: true}, nil
+	start := p.rest
+	inNumber := func(r rune, first bool) bool { return '0' <= r && r <= '9' || first && (r == '+' || r == '-') }
+	if number := p.take(inNumber); number != "" {
+		return &expression{text: number, num: true}
 	}
 	name := p.name()
-	for name != "" && p.next('.') {
+	for name != "" && p.next(".") {
 		name += "." + p.name()
 	}
-	if name == "" || !p.next('(') {
-		return nil, fmt.Errorf("expected an expression at %.40q", p.text[start:])
+	if name == "" || !p.next("(") {
+		p.fail("expected an expression at %.40q", start)
+		return nil
 	}
-	return p.arguments(name)
+	return &expression{text: name, call: true, args: p.arguments()}
 }
 
-// number reads a whole number, perhaps with a sign.
-func (p *parser) number() string {
-	start := p.at
-	for p.at < len(p.text) && (strings.IndexByte("0123456789", p.text[p.at]) >= 0 || p.at == start && strings.IndexByte("+-", p.text[p.at]) >= 0) {
-		p.at++
+func (p *parser) arguments() []*expression {
+	if p.next(")") {
+		return nil
 	}
-	return p.text[start:p.at]
-}
-
-func (p *parser) arguments(name string) (*expression, error) {
-	e := &expression{text: name, call: true}
-	if p.next(')') {
-		return e, nil
+	args := []*expression{p.expression()}
+	for p.next(",") {
+		args = append(args, p.expression())
 	}
-	for {
-		arg, err := p.expression()
-		if err != nil {
-			return nil, err
-		}
-		e.args = append(e.args, arg)
-		switch {
-		case p.next(','):
-		case p.next(')'):
-			return e, nil
-		default:
-			return nil, fmt.Errorf("expected ) at %.40q", p.text[p.at:])
-		}
-	}
+	p.expect(")")
+	return args
 }
 
 // quoted reads the rest of a string; two quotes stand for one.
-func (p *parser) quoted() (*expression, error) {
-	var b strings.Builder
-	for p.at < len(p.text) {
-		c := p.text[p.at]
-		p.at++
-		if c != '\'' {
-			b.WriteByte(c)
-			continue
+func (p *parser) quoted() string {
+	var parts []string
+	for more := true; more; p.rest, more = strings.CutPrefix(p.rest, "'") {
+		part, rest, closed := strings.Cut(p.rest, "'")
+		if !closed {
+			p.fail("unterminated string")
 		}
-		if p.at >= len(p.text) || p.text[p.at] != '\'' {
-			return &expression{text: b.String()}, nil
-		}
-		b.WriteByte('\'')
-		p.at++
+		parts, p.rest = append(parts, part), rest
 	}
-	return nil, fmt.Errorf("unterminated string")
+	return strings.Join(parts, "'")
 }
 
 func (p *parser) name() string {
 	p.space()
-	start := p.at
-	for i, r := range p.text[start:] {
-		if r != '_' && r != '$' && !unicode.IsLetter(r) && (i == 0 || !unicode.IsDigit(r)) {
-			break
-		}
-		p.at = start + i + len(string(r))
-	}
-	return p.text[start:p.at]
+	return p.take(func(r rune, first bool) bool {
+		return r == '_' || r == '$' || unicode.IsLetter(r) || !first && unicode.IsDigit(r)
+	})
 }

@@ -90,13 +90,10 @@ func (im *importer) companionLinks(n node) bool {
 
 // apisIn lists the APIs that are defined by files in dir.
 func (im *importer) apisIn(dir string) []*element {
-	var out []*element
-	for _, e := range im.elements[apis] {
-		if in, _, _ := directories(e.at.file); in == dir {
-			out = append(out, e)
-		}
-	}
-	return out
+	return slices.DeleteFunc(slices.Clone(im.elements[apis]), func(e *element) bool {
+		in, _, _ := directories(e.at.file)
+		return in != dir
+	})
 }
 
 // companionDefinitions adds the operations from each API definition file to the API in

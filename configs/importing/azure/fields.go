@@ -87,15 +87,24 @@ func dropped(names string) []field {
 	return members(names, func(*importer, node) any { return nil })
 }
 
-// ignored leaves out a field that has no meaning here, with a note.
-func ignored(why string) conversion {
+// leftOut drops a property. If it has a value, the reason is passed to report.
+func leftOut(report func(*importer, node, string, ...any), why string) conversion {
 	return func(im *importer, n node) any {
 		if !empty(n.v) {
-			im.ignore(n, "%s", why)
+			report(im, n, "%s", why)
 		}
 		return nil
 	}
 }
+
+// ignored leaves out a field that has no meaning here, with a note.
+func ignored(why string) conversion { return leftOut((*importer).ignore, why) }
+
+// unsupported refuses one property but imports the rest of the resource.
+func unsupported(why string) conversion { return leftOut((*importer).refuse, why) }
+
+// fatal refuses the current resource if the property is set.
+func fatal(why string) conversion { return leftOut((*importer).fail, why) }
 
 // empty reports whether a value has no content; members without a value are
 // ignored.
@@ -130,26 +139,6 @@ func (im *importer) expectShape(n node, ok bool, expected string) bool {
 		im.fail(n, "%.80q: must be %s", importing.Printable(n.text()), expected)
 	}
 	return ok
-}
-
-// unsupported refuses one property but imports the rest of the resource.
-func unsupported(why string) conversion {
-	return func(im *importer, n node) any {
-		if !empty(n.v) {
-			im.refuse(n, "%s", why)
-		}
-		return nil
-	}
-}
-
-// fatal refuses the current resource if the property is set.
-func fatal(why string) conversion {
-	return func(im *importer, n node) any {
-		if !empty(n.v) {
-			im.fail(n, "%s", why)
-		}
-		return nil
-	}
 }
 
 // oneOf converts an enumerated value to the spelling of the service document.

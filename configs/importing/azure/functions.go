@@ -158,7 +158,7 @@ func functions() map[string]function {
 		"less":            ofNumbers(func(a, b int64) any { return a < b }),
 		"lessorequals":    ofNumbers(func(a, b int64) any { return a <= b }),
 
-		"concat":  func(c *call) any { return concat(c.args) },
+		"concat":  concat,
 		"format":  format,
 		"tolower": eachText(strings.ToLower),
 		"toupper": eachText(strings.ToUpper),
@@ -332,24 +332,22 @@ func eachText(f func(string) string) function {
 }
 
 // concat joins texts, or lists.
-func concat(args []any) any {
-	if len(args) > 0 {
-		if _, lists := args[0].([]any); lists {
-			var out []any
-			for _, arg := range args {
-				list, ok := arg.([]any)
-				if !ok {
-					return unresolved("an argument of concat() is not a known list")
-				}
-				if out = append(out, list...); len(out) > maxResources {
-					return unresolved("the result of concat() has too many entries")
-				}
+func concat(c *call) any {
+	if _, lists := c.list(); lists {
+		var out []any
+		for _, arg := range c.args {
+			list, ok := arg.([]any)
+			if !ok {
+				return unresolved("an argument of concat() is not a known list")
 			}
-			return out
+			if out = append(out, list...); len(out) > maxResources {
+				return unresolved("the result of concat() has too many entries")
+			}
 		}
+		return out
 	}
 	var out strings.Builder
-	for _, arg := range args {
+	for _, arg := range c.args {
 		if out.WriteString(importing.Text(arg)); out.Len() > maxSource {
 			return unresolved("the result of concat() is too long")
 		}
@@ -535,7 +533,7 @@ func union(c *call) any {
 		case map[string]any:
 			merged = merge(merged, v)
 		case []any:
-			return joined(c.args)
+			return joined(c)
 		default:
 			return unresolved("an argument of union() is not a known object or list")
 		}
@@ -558,8 +556,8 @@ func merge(a, b map[string]any) map[string]any {
 }
 
 // joined returns the entries of lists, each once.
-func joined(args []any) any {
-	all, ok := concat(args).([]any)
+func joined(c *call) any {
+	all, ok := concat(c).([]any)
 	if !ok {
 		return unresolved("an argument of union() is not a known list")
 	}

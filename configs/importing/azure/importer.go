@@ -169,33 +169,33 @@ func (im *importer) setServiceName(name string) {
 // reader returns the function that imports resources of a type; nil if there is
 // none.
 func (im *importer) reader(kind string) func(*resource) {
-	switch kind {
-	case "microsoft.apimanagement/service":
-		return im.regions
-	case "microsoft.apimanagement/service/backends":
-		return im.backend
-	case "microsoft.apimanagement/service/namedvalues", "microsoft.apimanagement/service/properties":
-		return im.namedValue
-	case "microsoft.apimanagement/service/certificates":
-		return im.certificate
-	case "microsoft.apimanagement/service/policyfragments":
-		return im.fragment
-	case "microsoft.apimanagement/service/policies":
-		return im.globalPolicy
-	case "microsoft.apimanagement/service/apis":
-		return im.api
-	case "microsoft.apimanagement/service/apiversionsets", "microsoft.apimanagement/service/api-version-sets":
-		return im.versionSet
-	case "microsoft.network/trafficmanagerprofiles":
-		return im.profile
-	case "microsoft.apimanagement/service/apis/policies", "microsoft.apimanagement/service/apis/operations",
-		"microsoft.apimanagement/service/apis/operations/policies",
-		"microsoft.network/trafficmanagerprofiles/azureendpoints", "microsoft.network/trafficmanagerprofiles/externalendpoints",
-		"microsoft.network/trafficmanagerprofiles/nestedendpoints",
-		autoscaleSettings:
-		return func(r *resource) { im.children = append(im.children, r) }
-	}
-	return im.productReader(kind)
+	const service, profile = "microsoft.apimanagement/service", "microsoft.network/trafficmanagerprofiles"
+	later := func(r *resource) { im.children = append(im.children, r) }
+	return map[string]func(*resource){
+		service:                               im.regions,
+		service + "/backends":                 im.backend,
+		service + "/namedvalues":              im.namedValue,
+		service + "/properties":               im.namedValue,
+		service + "/certificates":             im.certificate,
+		service + "/policyfragments":          im.fragment,
+		service + "/policies":                 im.globalPolicy,
+		service + "/apis":                     im.api,
+		service + "/apis/policies":            later,
+		service + "/apis/operations":          later,
+		service + "/apis/operations/policies": later,
+		service + "/apiversionsets":           im.versionSet,
+		service + "/api-version-sets":         im.versionSet,
+		service + "/products":                 im.productSettings,
+		service + "/products/policies":        im.productPolicy,
+		service + "/products/apis":            im.productAPI,
+		service + "/products/apilinks":        im.productAPI,
+		service + "/subscriptions":            im.subscription,
+		profile:                               im.profile,
+		profile + "/azureendpoints":           later,
+		profile + "/externalendpoints":        later,
+		profile + "/nestedendpoints":          later,
+		autoscaleSettings:                     later,
+	}[kind]
 }
 
 // readDependents reads the resources that belong to other resources. Operations are

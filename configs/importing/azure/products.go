@@ -26,24 +26,14 @@ func (im *importer) product(at node, name string) *product {
 	return im.products[key]
 }
 
-// productReader is like reader, for the resources of products and subscriptions.
-func (im *importer) productReader(kind string) func(*resource) {
-	switch kind {
-	case "microsoft.apimanagement/service/products":
-		return im.productSettings
-	case "microsoft.apimanagement/service/products/policies":
-		return func(r *resource) {
-			text, ok := im.policyText(r)
-			im.setProductPolicy(r.node, r.parent(), text, ok)
-		}
-	case "microsoft.apimanagement/service/products/apis", "microsoft.apimanagement/service/products/apilinks":
-		return im.productAPI
-	case "microsoft.apimanagement/service/subscriptions":
-		return func(r *resource) {
-			im.ignore(r.node, "subscriptions are not part of the service document; create this one with meridian subscription create")
-		}
-	}
-	return nil
+// productPolicy imports the policies of a product.
+func (im *importer) productPolicy(r *resource) {
+	text, ok := im.policyText(r)
+	im.setProductPolicy(r.node, r.parent(), text, ok)
+}
+
+func (im *importer) subscription(r *resource) {
+	im.ignore(r.node, "subscriptions are not part of the service document; create this one with meridian subscription create")
 }
 
 // productSettings imports the properties of a product.

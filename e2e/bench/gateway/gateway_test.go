@@ -6,16 +6,20 @@ import (
 	"bufio"
 	"bytes"
 	"context"
+	"crypto/tls"
+	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -33,7 +37,8 @@ func TestMain(m *testing.M) {
 
 // TestRun runs the whole benchmark with the built-in proxy, to keep it working.
 func TestRun(t *testing.T) {
-	o, err := parse(strings.Fields("-servers control -rounds 1 -duration 200ms -rate 200 -connections 4 -streams 2 -idle 20 -server-cpu -1 -client-cpu -1"))
+	o, err := parse(strings.Fields("-servers control -workloads http,https,h2,http-paced,https-paced,h2-paced " +
+		"-rounds 1 -duration 200ms -rate 200 -connections 4 -streams 2 -idle 20 -server-cpu -1 -client-cpu -1"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -50,8 +55,16 @@ func TestRun(t *testing.T) {
 			t.Error(err)
 		}
 	}()
-	if err := s.Launch(new(options).peers(c), ready); err != nil {
+	if err := s.Launch(o.peers(c), o.ready(t.Context())); err != nil {
 		t.Fatal(err)
+	}
+	for _, trial := range o.trafficTrials(c) {
+		if !rig.Chosen(trial.Servers, "control") {
+			continue
+		}
+		if err := s.Servers[0].Answers(startTime, trial.Exchange); err != nil {
+			t.Errorf("%s: %v", trial.Name, err)
+		}
 	}
 	r := &rig.Report{Settings: o.Settings, Stage: s, Trials: o.trials(c), Idle: o.idle, Kept: exchange()}
 	if err := r.Measure(t.Context()); err != nil {
@@ -71,22 +84,68 @@ func TestRun(t *testing.T) {
 	}
 }
 
-// TestConfigurationOfMeridian validates the benchmark's Meridian configuration. The other proxies
-// validate theirs at startup.
+// TestConfigurationOfMeridian validates what the benchmark adds to the service document. The other
+// proxies validate their configuration at startup.
 func TestConfigurationOfMeridian(t *testing.T) {
-	s := rig.Setup{Dir: t.TempDir(), Addr: netip.MustParseAddrPort("127.0.0.1:1"), TLSAddr: netip.MustParseAddrPort("127.0.0.1:4"), Backends: []netip.AddrPort{
-		netip.MustParseAddrPort("127.0.0.1:2"), netip.MustParseAddrPort("127.0.0.1:3"),
-	}}
-	s.Backends, s.MetricsAddr = slices.Repeat(s.Backends, backendCount/2), netip.MustParseAddrPort("127.0.0.1:5")
-	c, err := newCertificate()
-	if err != nil {
-		t.Fatal(err)
+	s := rig.Setup{Dir: t.TempDir()}
+	for i := range uint16(backendCount) {
+		s.Backends = append(s.Backends, netip.AddrPortFrom(netip.MustParseAddr(mainIP), 1+i))
 	}
-	if _, err := new(options).peers(c)[0].Prepare(s); err != nil {
+	backends, apis := additions(s)
+	err := errors.Join(s.Write("node.yaml", `node: {name: bench-1, location: westeurope, roles: [gateway], dataDir: data}
+gateway: {listen: [{address: "127.0.0.1:8080"}], backends: {allow: [127.0.0.1]}}
+service: service.yaml
+`), s.Write("service.yaml", `name: www
+zone: gtm.test
+nameServers: [{name: ns1.gtm.test, addresses: [127.0.0.1]}]
+locations: [{name: westeurope}]
+backends:
+  - {name: nearest, url: "http://127.0.0.1:1"}
+`+backends+"apis:\n"+apis))
+	if err != nil {
 		t.Fatal(err)
 	}
 	if _, err := node.Check(filepath.Join(s.Dir, "node.yaml")); err != nil {
 		t.Error(err)
+	}
+}
+
+// TestClosedConnections checks that no request is lost if a proxy closes its connections gracefully.
+func TestClosedConnections(t *testing.T) {
+	c, err := newCertificate()
+	if err != nil {
+		t.Fatal(err)
+	}
+	pair, err := tls.X509KeyPair(c.certPEM, c.keyPEM)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, x := range map[string]rig.Exchange{
+		"http": exchange(), "https": c.overTLS(exchange()), "h2": c.overHTTP2(exchange(), 4),
+	} {
+		var seen atomic.Int32
+		server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			if seen.Add(1)%5 == 0 {
+				w.Header().Set("Connection", "close")
+			}
+			_, _ = w.Write(answerBody()) // the client checks the result
+		}))
+		t.Cleanup(server.Close)
+		server.EnableHTTP2, server.TLS = name == "h2", &tls.Config{Certificates: []tls.Certificate{pair}}
+		if x.TLS {
+			server.StartTLS()
+		} else {
+			server.Start()
+		}
+		l, err := rig.NewLoad(server.Listener.Addr().(*net.TCPAddr).AddrPort(), 1, x)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got, err := l.Run(2*time.Millisecond, 10_000)
+		l.Close()
+		if err != nil || got.Answered != 20 || got.Wrong+got.Lost > 0 {
+			t.Errorf("%s: got %d responses, %d wrong, %d lost, error %v; want 20", name, got.Answered, got.Wrong, got.Lost, err)
+		}
 	}
 }
 
@@ -210,6 +269,31 @@ func TestJudge(t *testing.T) {
 		{"more than that", "HTTP/1.1 200 OK\r\nContent-Length: 1024\r\n\r\n" + body + "x", true, false},
 	} {
 		if complete, right := judge([]byte(c.wire), answerBody()); complete != c.complete || right != c.right {
+			t.Errorf("%s: got complete %v, right %v", c.name, complete, right)
+		}
+	}
+}
+
+func TestJudgesOfWorkloads(t *testing.T) {
+	body := string(answerBody())
+	chunked, cached := chunkedExchange().Judge, cacheExchange().Judge
+	const head = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n"
+	status := func(s string) string {
+		return "HTTP/1.1 200 OK\r\nCache-Status: " + s + "\r\nContent-Length: 1024\r\n\r\n" + body
+	}
+	for _, c := range []struct {
+		name            string
+		judge           func([]byte) (complete, right bool)
+		wire            string
+		complete, right bool
+	}{
+		{"two chunks", chunked, head + "1\r\n0\r\n3ff\r\n" + body[1:] + "\r\n0\r\n\r\n", true, true},
+		{"no last chunk", chunked, head + "400\r\n" + body + "\r\n", false, false},
+		{"a chunk is missing", chunked, head + "3ff\r\n" + body[1:] + "\r\n0\r\n\r\n", true, false},
+		{"hit", cached, status("Meridian; hit; ttl=5"), true, true},
+		{"miss", cached, status("Meridian; fwd=miss"), true, false},
+	} {
+		if complete, right := c.judge([]byte(c.wire)); complete != c.complete || right != c.right {
 			t.Errorf("%s: got complete %v, right %v", c.name, complete, right)
 		}
 	}

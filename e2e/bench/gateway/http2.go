@@ -6,8 +6,10 @@ import (
 	"bufio"
 	"bytes"
 	"fmt"
+	"math"
 	"net"
 	"slices"
+	"strings"
 
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
@@ -20,16 +22,40 @@ const (
 	receiveWindow   = 1 << 30 // of a connection, in bytes
 )
 
-// http2Exchange is the plain exchange as HTTP/2 over TLS, with the given number
-// of concurrent streams on each connection.
-func (c *certificate) http2Exchange(streams int) rig.Exchange {
+// overHTTP2 returns an exchange without a request body as HTTP/2 over TLS, with the given
+// number of concurrent streams on each connection.
+func (c *certificate) overHTTP2(plain rig.Exchange, streams int) rig.Exchange {
+	fields := headerFields(plain.Request)
 	return rig.Exchange{TLS: true, Streams: streams, NewSession: func(raw net.Conn) (rig.Session, error) {
 		conn, err := c.handshake(raw, "h2")
 		if err != nil {
 			return nil, err
 		}
-		return newHTTP2Session(conn, streams)
+		return newHTTP2Session(conn, fields, streams)
 	}}
+}
+
+// headerFields converts an HTTP/1.1 request. As in browsers, each cookie gets its own field.
+func headerFields(request []byte) []hpack.HeaderField {
+	lines := strings.Split(strings.TrimSpace(string(request)), "\r\n")
+	first := strings.Fields(lines[0])
+	fields := []hpack.HeaderField{
+		{Name: ":method", Value: first[0]}, {Name: ":scheme", Value: "https"}, {Name: ":path", Value: first[1]},
+	}
+	for _, line := range lines[1:] {
+		name, value, _ := strings.Cut(line, ": ")
+		switch name = strings.ToLower(name); name {
+		case "host":
+			fields = append(fields, hpack.HeaderField{Name: ":authority", Value: value})
+		case "cookie":
+			for cookie := range strings.SplitSeq(value, "; ") {
+				fields = append(fields, hpack.HeaderField{Name: name, Value: cookie})
+			}
+		default:
+			fields = append(fields, hpack.HeaderField{Name: name, Value: value})
+		}
+	}
+	return fields
 }
 
 // http2Session is a minimal HTTP/2 client that never blocks on a read.
@@ -42,7 +68,9 @@ type http2Session struct {
 	status   string       // in the header block that was decoded last
 	streams  []http2Stream
 	nextID   uint32
+	lastID   uint32 // of the streams that the proxy processes, which GOAWAY lowers
 	consumed uint32 // bytes received since the last WINDOW_UPDATE
+	request  []hpack.HeaderField
 	want     []byte
 }
 
@@ -52,8 +80,11 @@ type http2Stream struct {
 	body   []byte
 }
 
-func newHTTP2Session(conn net.Conn, streams int) (*http2Session, error) {
-	s := &http2Session{in: bufio.NewReaderSize(conn, 64<<10), streams: make([]http2Stream, streams), nextID: 1, want: answerBody()}
+func newHTTP2Session(conn net.Conn, request []hpack.HeaderField, streams int) (*http2Session, error) {
+	s := &http2Session{
+		in: bufio.NewReaderSize(conn, 64<<10), streams: make([]http2Stream, streams), nextID: 1,
+		lastID: math.MaxUint32, request: request, want: answerBody(),
+	}
 	s.framer, s.encoder = http2.NewFramer(conn, s.in), hpack.NewEncoder(&s.block)
 	s.framer.SetReuseFrames()
 	s.decoder = hpack.NewDecoder(4096, func(f hpack.HeaderField) {
@@ -73,17 +104,15 @@ func newHTTP2Session(conn net.Conn, streams int) (*http2Session, error) {
 // Send implements rig.Session.
 func (s *http2Session) Send(stream int) error {
 	s.block.Reset()
-	for _, f := range [...][2]string{{":method", "GET"}, {":scheme", "https"}, {":authority", host}, {":path", target}} {
-		_ = s.encoder.WriteField(hpack.HeaderField{Name: f[0], Value: f[1]}) // writing to a buffer cannot fail
-	}
-	for _, f := range [...][2]string{
-		{"user-agent", "bench/1"}, {"accept", "application/json"}, {"accept-language", "en"}, {"cookie", "session=0123456789abcdef"}, {"x-client", "load"},
-	} {
-		_ = s.encoder.WriteField(hpack.HeaderField{Name: f[0], Value: f[1]}) // writing to a buffer cannot fail
+	for _, f := range s.request {
+		_ = s.encoder.WriteField(f) // writing to a buffer cannot fail
 	}
 	id := s.nextID
 	s.nextID += 2
 	s.streams[stream] = http2Stream{id: id, body: s.streams[stream].body[:0]}
+	if id > s.lastID {
+		return nil // the request waits for the next connection
+	}
 	return s.framer.WriteHeaders(http2.HeadersFrameParam{StreamID: id, BlockFragment: s.block.Bytes(), EndStream: true, EndHeaders: true})
 }
 
@@ -102,7 +131,16 @@ func (s *http2Session) Receive(done func(stream int, right bool)) error {
 		if err != nil {
 			return err
 		}
+		if s.drained() {
+			return rig.ErrReconnect
+		}
 	}
+}
+
+// drained reports whether the proxy has sent GOAWAY and all responses that it still owed.
+func (s *http2Session) drained() bool {
+	owed := func(st http2Stream) bool { return st.id != 0 && st.id <= s.lastID }
+	return s.lastID != math.MaxUint32 && !slices.ContainsFunc(s.streams, owed)
 }
 
 // readFrame consumes a frame only when all of it has arrived.
@@ -129,7 +167,10 @@ func (s *http2Session) onConnectionFrame(frame http2.Frame) error {
 	case *http2.PingFrame:
 		return s.framer.WritePing(true, f.Data)
 	case *http2.GoAwayFrame:
-		return fmt.Errorf("the proxy sent GOAWAY with code %v", f.ErrCode)
+		if f.ErrCode != http2.ErrCodeNo {
+			return fmt.Errorf("the proxy sent GOAWAY with code %v", f.ErrCode)
+		}
+		s.lastID = f.LastStreamID
 	}
 	return nil
 }

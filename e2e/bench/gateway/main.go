@@ -73,6 +73,19 @@ func (o *options) validate() error {
 	))
 }
 
+// startTime is how long a server may take to give its first right response.
+const startTime = 30 * time.Second
+
+// ready returns a function that waits until a server can be measured.
+func (o *options) ready(ctx context.Context) func(*rig.Server) error {
+	return func(s *rig.Server) error {
+		if s.Name == "meridian" || s.Name == "before" {
+			return o.completeCluster(ctx, s)
+		}
+		return s.Answers(startTime, exchange())
+	}
+}
+
 func (o *options) measure(ctx context.Context, root string) (err error) {
 	if o.idle > 0 { // Meridian's minimum heap would hide the memory of the connections
 		if err := os.Setenv("GOGC", "100"); err != nil {
@@ -91,7 +104,7 @@ func (o *options) measure(ctx context.Context, root string) (err error) {
 	if o.protected {
 		return o.measureProtected(ctx, s, c)
 	}
-	if err := s.Launch(o.peers(c), ready); err != nil {
+	if err := s.Launch(o.peers(c), o.ready(ctx)); err != nil {
 		return err
 	}
 	r := &rig.Report{Settings: o.Settings, Stage: s, Trials: o.trials(c), Idle: o.idle, Kept: exchange(), Counted: o.counts}
@@ -99,5 +112,6 @@ func (o *options) measure(ctx context.Context, root string) (err error) {
 		return err
 	}
 	r.Print(os.Stdout)
+	printRelayCost(os.Stdout, r)
 	return r.Verdict()
 }

@@ -4,7 +4,6 @@ package main
 
 import (
 	"fmt"
-	"strings"
 
 	"meridian/e2e/bench/rig"
 )
@@ -12,20 +11,12 @@ import (
 // peers returns all proxies. Each serves plain HTTP on one port, and HTTP/1.1 and
 // HTTP/2 over TLS on another.
 func (o *options) peers(c *certificate) []rig.Proxy {
-	all := []rig.Proxy{meridian(), nginx(), haproxy(), caddy(), control()}
+	all := []rig.Proxy{o.meridian("meridian", "", ""), nginx(), haproxy(), caddy(), control()}
 	if o.before != "" {
-		earlier := meridian()
-		earlier.Name, earlier.File = "before", o.before
-		earlier.Prepare = func(s rig.Setup) ([]string, error) { return prepareMeridian(s, "") }
-		all = append(all, earlier)
+		all = append(all, o.meridian("before", o.before, ""))
 	}
 	for i, p := range all {
-		all[i].Prepare = func(s rig.Setup) ([]string, error) {
-			if err := c.install(s.Place); err != nil {
-				return nil, err
-			}
-			return p.Prepare(s)
-		}
+		all[i] = c.installedFor(p)
 	}
 	return all
 }
@@ -37,61 +28,6 @@ func control() rig.Proxy {
 		argv, err := plain.Prepare(s)
 		return append(argv, "-tls-listen", s.TLSAddr.String()), err
 	}}
-}
-
-// meridian has a typical production configuration: an API with a pool of two
-// backends and a breaker for each, request ids, metrics, steering with a capacity,
-// and a sampled access log.
-func meridian() rig.Proxy {
-	return rig.Proxy{Name: "meridian", Metrics: true, Prepare: func(s rig.Setup) ([]string, error) {
-		return prepareMeridian(s, fmt.Sprintf(rulesAPIs, s.Backends[0]))
-	}}
-}
-
-// prepareMeridian writes the configuration, with additional lines for the list of APIs.
-func prepareMeridian(s rig.Setup, moreAPIs string) ([]string, error) {
-	node := fmt.Sprintf(`node: {name: bench-1, location: West Europe, roles: [gateway, admin], dataDir: data}
-admin: {socket: admin.sock, metricsListen: "%s"}
-gateway:
-  listen: [{address: "%s"}, {address: "%s", tls: true, certificate: cert.pem, key: key.pem}]
-  advertise: [127.0.0.1]
-  backends: {allow: [127.0.0.0/8]}
-  limits: {maxConnections: 20000}
-  accessLog: {file: access.log, rate: 100}
-log: {level: warn}
-service: service.yaml
-`, s.MetricsAddr, s.Addr, s.TLSAddr)
-	if err := s.Write("node.yaml", node); err != nil {
-		return nil, err
-	}
-	return []string{"", "serve", "-c", "node.yaml"}, s.Write("service.yaml", meridianService(s)+moreAPIs)
-}
-
-func meridianService(s rig.Setup) string {
-	const breaker = "circuitBreaker: {rules: [{name: failures, failureCondition: {count: 5, interval: PT1M, statusCodeRanges: [{min: 500, max: 599}], errorReasons: [Server errors]}, tripDuration: PT10S}]}"
-	var backends, apis strings.Builder
-	for i, name := range []string{"orders", "tls12", "tls13"} {
-		url := `"https://%s", tls: {validateCertificateChain: false}`
-		if i == 0 {
-			url = `"http://%s"`
-		}
-		for j, addr := range s.Backends[2*i:][:2] {
-			fmt.Fprintf(&backends, "  - {name: %s-%d, url: %s, %s}\n", name, j, fmt.Sprintf(url, addr), breaker)
-		}
-		fmt.Fprintf(&backends, "  - {name: %s, type: Pool, pool: {services: [{id: %[1]s-0}, {id: %[1]s-1}]}}\n", name)
-		fmt.Fprintf(&apis, "  - {name: %s, path: /%[1]s, backend: %[1]s}\n", name)
-	}
-	return fmt.Sprintf(`name: contoso
-zone: gtm.test
-hostnames: [{name: api.bench.test, dns: cname}]
-nameServers: [{name: ns1.gtm.test, addresses: [127.0.0.1]}]
-locations:
-  - {name: West Europe, primary: true, unitCapacity: {requestsPerSecond: 1000000}, gateways: [{name: bench-1, addresses: [127.0.0.1], port: %d}]}
-backends:
-%s
-profiles: [{name: contoso, trafficRoutingMethod: Performance, steering: apply}]
-apis:
-%s`, s.Addr.Port(), &backends, &apis)
 }
 
 func caddy() rig.Proxy {
@@ -118,7 +54,16 @@ func prepareCaddy(s rig.Setup) ([]string, error) {
 		copy_headers X-User
 		transport http {
 			compression off
-			keepalive_idle_conns_per_host 128
+			keepalive_idle_conns_per_host 256
+		}
+	}
+	reverse_proxy /tlsh2/* https://%[6]s https://%[7]s {
+		lb_policy round_robin
+		header_up X-Request-Id {http.request.uuid}
+		transport http {
+			compression off
+			keepalive_idle_conns_per_host 256
+			tls_insecure_skip_verify
 		}
 	}
 	reverse_proxy %[2]s %[3]s {
@@ -126,18 +71,18 @@ func prepareCaddy(s rig.Setup) ([]string, error) {
 		header_up X-Request-Id {http.request.uuid}
 		transport http {
 			compression off
-			keepalive_idle_conns_per_host 128
+			keepalive_idle_conns_per_host 256
 		}
 	}
 }
-http://:%d {
+http://:%[4]d {
 	import proxy
 }
-https://:%d {
+https://:%[5]d {
 	tls cert.pem key.pem
 	import proxy
 }
-`, s.Dir, s.Backends[0], s.Backends[1], s.Addr.Port(), s.TLSAddr.Port())
+`, s.Dir, s.Backends[0], s.Backends[1], s.Addr.Port(), s.TLSAddr.Port(), s.Backends[6], s.Backends[7])
 	return []string{"", "run", "--adapter", "caddyfile", "--config", s.Dir + "/Caddyfile"}, s.Write("Caddyfile", config)
 }
 
@@ -163,12 +108,26 @@ defaults
 frontend front
   bind %s
   bind %s ssl crt both.pem alpn h2,http/1.1 ciphersuites TLS_AES_128_GCM_SHA256
+  use_backend cached if { path_beg /cache/ }
+  use_backend tlsh2 if { path_beg /tlsh2/ }
   default_backend orders
+cache responses
+  total-max-size 16
+  max-age 86400
+backend cached
+  http-request cache-use responses
+  http-response cache-store responses
+  http-response set-header Cache-Status "haproxy; hit" if { res.cache_hit }
+  server one %[3]s
+backend tlsh2
+  balance roundrobin
+  server one %[5]s ssl verify none pool-max-conn 256
+  server two %[6]s ssl verify none pool-max-conn 256
 backend orders
   balance roundrobin
-  server one %s pool-max-conn 128
-  server two %s pool-max-conn 128
-`, s.Addr, s.TLSAddr, s.Backends[0], s.Backends[1])
+  server one %[3]s pool-max-conn 256
+  server two %[4]s pool-max-conn 256
+`, s.Addr, s.TLSAddr, s.Backends[0], s.Backends[1], s.Backends[6], s.Backends[7])
 	return []string{"", "-db", "-f", s.Dir + "/haproxy.cfg"}, s.Write("haproxy.cfg", config)
 }
 
@@ -178,6 +137,7 @@ func nginx() rig.Proxy {
 
 func prepareNginx(s rig.Setup) ([]string, error) {
 	config := fmt.Sprintf(`daemon off;
+user root; # if started by root, the worker could not otherwise write its cache
 worker_processes 1;
 pid %[1]s/pid;
 error_log %[1]s/error.log error;
@@ -187,9 +147,11 @@ http {
   access_log off;
   client_body_temp_path %[1]s/a; proxy_temp_path %[1]s/b; fastcgi_temp_path %[1]s/c; uwsgi_temp_path %[1]s/d; scgi_temp_path %[1]s/e;
   keepalive_requests 1000000000;
-  upstream orders { server %[3]s; server %[4]s; keepalive 128; keepalive_requests 1000000000; }
-  upstream tls12 { server %[6]s; server %[7]s; keepalive 128; keepalive_requests 1000000000; }
-  upstream tls13 { server %[8]s; server %[9]s; keepalive 128; keepalive_requests 1000000000; }
+  upstream orders { server %[3]s; server %[4]s; keepalive 512; keepalive_requests 1000000000; }
+  upstream tls12 { server %[6]s; server %[7]s; keepalive 512; keepalive_requests 1000000000; }
+  upstream tls13 { server %[8]s; server %[9]s; keepalive 512; keepalive_requests 1000000000; }
+  upstream tlsh2 { server %[10]s; server %[11]s; keepalive 512; keepalive_requests 1000000000; }
+  proxy_cache_path %[1]s/cache keys_zone=responses:1m inactive=1d;
   server {
     listen %[2]s;
     listen %[5]s ssl http2;
@@ -214,10 +176,18 @@ http {
       proxy_pass http://orders;
     }
     location = /verify { internal; proxy_pass_request_body off; proxy_pass http://orders; }
+    location /cache {
+      proxy_cache responses;
+      add_header Cache-Status "nginx; $upstream_cache_status";
+      proxy_pass http://orders;
+    }
+    location /download { proxy_max_temp_file_size 0; proxy_buffers 8 32k; proxy_pass http://orders; }
+    location /tlsh2 { proxy_pass https://tlsh2; }
     location /tls12 { proxy_pass https://tls12; }
     location /tls13 { proxy_pass https://tls13; }
   }
 }
-`, s.Dir, s.Addr, s.Backends[0], s.Backends[1], s.TLSAddr, s.Backends[2], s.Backends[3], s.Backends[4], s.Backends[5])
+`, s.Dir, s.Addr, s.Backends[0], s.Backends[1], s.TLSAddr,
+		s.Backends[2], s.Backends[3], s.Backends[4], s.Backends[5], s.Backends[6], s.Backends[7])
 	return []string{"", "-p", s.Dir, "-e", s.Dir + "/error.log", "-c", s.Dir + "/nginx.conf"}, s.Write("nginx.conf", config)
 }

@@ -11,12 +11,10 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"os/exec"
 	"time"
 
 	"meridian/e2e/bench/rig"
@@ -25,7 +23,7 @@ import (
 // protectedAPI has the same backends as the plain API, and a limit that is never reached.
 const protectedAPI = `  - name: secure
     path: /secure
-    backend: orders
+    backend: nearest
     subscriptionRequired: true
     jwt: {issuer: %q, audience: orders}
     rateLimit: {calls: 1000000000, period: 1m}
@@ -38,11 +36,8 @@ func (o *options) measureProtected(ctx context.Context, s *rig.Stage, c *certifi
 		return err
 	}
 	defer issuer.Close()
-	proxy := rig.Proxy{Program: meridian().Program, Prepare: func(at rig.Setup) ([]string, error) {
-		argv, err := prepareMeridian(at, fmt.Sprintf(protectedAPI, issuer.URL))
-		return argv, errors.Join(err, c.install(at.Place))
-	}}
-	if err := s.Launch([]rig.Proxy{proxy}, ready); err != nil {
+	proxy := c.installedFor(o.meridian("meridian", "", fmt.Sprintf(protectedAPI, issuer.URL)))
+	if err := s.Launch([]rig.Proxy{proxy}, o.ready(ctx)); err != nil {
 		return err
 	}
 	server := s.Servers[0]
@@ -123,9 +118,7 @@ func startIssuer() (*httptest.Server, string, error) {
 
 // createSubscription returns the key of a new subscription to the protected API.
 func createSubscription(ctx context.Context, s *rig.Server) (string, error) {
-	cmd := exec.CommandContext(ctx, s.Path, "--server", "unix://"+s.Dir+"/admin.sock", "subscription", "create", "bench", "--api", "secure", "-o", "json")
-	cmd.Stderr = os.Stderr
-	out, err := cmd.Output()
+	out, err := command(ctx, s, "subscription", "create", "bench", "--api", "secure", "-o", "json")
 	if err != nil {
 		return "", fmt.Errorf("creating a subscription: %w", err)
 	}

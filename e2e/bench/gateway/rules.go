@@ -15,11 +15,6 @@ import (
 	"meridian/e2e/bench/rig"
 )
 
-// rulesAPIs are the APIs of the workloads compress and forward-auth.
-const rulesAPIs = `  - {name: compress, path: /compress, backend: orders, compress: true}
-  - {name: auth, path: /auth, backend: orders, forwardAuth: {url: "http://%s/verify", copyHeaders: [X-User]}}
-`
-
 // ruleTrials returns the workloads that use a rule of an API.
 func (o *options) ruleTrials() []rig.Trial {
 	compressed, want := exchangeWith("/compress/page", "Accept-Encoding: gzip\r\n"), pageBody()
@@ -27,7 +22,7 @@ func (o *options) ruleTrials() []rig.Trial {
 	trial := func(name, title string, x rig.Exchange) rig.Trial {
 		return rig.Trial{
 			Name: name, Title: "HTTP/1.1, " + title + ", saturated", Unit: "request",
-			Connections: o.connections, Servers: "meridian,nginx,caddy", Exchange: x,
+			Connections: o.connections, Servers: "meridian,before,nginx,caddy", Exchange: x,
 		}
 	}
 	return []rig.Trial{

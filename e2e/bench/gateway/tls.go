@@ -48,25 +48,30 @@ func newCertificate() (*certificate, error) {
 	return c, errors.Join(certErr, keyErr)
 }
 
-// install writes the certificate and its key into a proxy's folder. HAProxy needs
+// installedFor returns a proxy that finds the certificate and its key in its folder. HAProxy needs
 // both in one file.
-func (c *certificate) install(p rig.Place) error {
+func (c *certificate) installedFor(p rig.Proxy) rig.Proxy {
 	cert, key := string(c.certPEM), string(c.keyPEM)
-	return errors.Join(p.Write("cert.pem", cert), p.Write("key.pem", key), p.Write("both.pem", cert+key))
+	return rig.Proxy{Program: p.Program, Prepare: func(s rig.Setup) ([]string, error) {
+		if err := errors.Join(s.Write("cert.pem", cert), s.Write("key.pem", key), s.Write("both.pem", cert+key)); err != nil {
+			return nil, err
+		}
+		return p.Prepare(s)
+	}}
 }
 
-// listenTLS makes a backend's listener use one version of TLS, with AES-128-GCM. The proxies do
-// not verify its certificate, because handshakes are not measured.
-func listenTLS(l net.Listener, version uint16) (net.Listener, error) {
+// backendTLS returns the settings of a backend that uses one version of TLS, with AES-128-GCM. The
+// proxies do not verify its certificate, because handshakes are not measured.
+func backendTLS(version uint16) (*tls.Config, error) {
 	c, err := newCertificate()
 	if err != nil {
 		return nil, err
 	}
 	pair, err := tls.X509KeyPair(c.certPEM, c.keyPEM)
-	return tls.NewListener(l, &tls.Config{
+	return &tls.Config{
 		Certificates: []tls.Certificate{pair}, MinVersion: version, MaxVersion: version,
 		CipherSuites: []uint16{tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256},
-	}), err
+	}, err
 }
 
 // handshake starts TLS 1.3. It fails if the proxy selects another cipher or
@@ -83,11 +88,11 @@ func (c *certificate) handshake(raw net.Conn, protocol string) (*tls.Conn, error
 	return conn, nil
 }
 
-// httpsExchange is the plain exchange over TLS.
-func (c *certificate) httpsExchange() rig.Exchange {
+// overTLS returns a plain HTTP/1.1 exchange as one over TLS.
+func (c *certificate) overTLS(plain rig.Exchange) rig.Exchange {
 	return rig.Exchange{TLS: true, NewSession: func(raw net.Conn) (rig.Session, error) {
 		conn, err := c.handshake(raw, "http/1.1")
-		return &httpsSession{conn: conn, plain: exchange(), buf: make([]byte, space)}, err
+		return &httpsSession{conn: conn, plain: plain, buf: make([]byte, plain.Space)}, err
 	}}
 }
 
@@ -111,8 +116,11 @@ func (s *httpsSession) Receive(done func(stream int, right bool)) error {
 		n, err := s.conn.Read(s.buf[s.got:])
 		s.got += n
 		if complete, right := s.plain.Judge(s.buf[:s.got]); complete {
-			s.got = 0
 			done(0, right)
+			if s.plain.IsLast(s.buf[:s.got]) {
+				return rig.ErrReconnect
+			}
+			s.got = 0
 		}
 		if err != nil {
 			return err

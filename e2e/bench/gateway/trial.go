@@ -12,17 +12,17 @@ import (
 )
 
 // workloads lists the names that the flag -workloads accepts.
-const workloads = "http,https,h2,http-paced,https-paced,h2-paced,backend-tls12,backend-tls13,compress,forward-auth"
+const workloads = "http,https,h2,http-paced,https-paced,h2-paced,backend-tls12,backend-tls13,compress,forward-auth," +
+	"slow,browser,browser-h2,chunked,post,backend-h2,cache,download,relay"
 
-// trials returns the chosen workloads. All of them have the same number of
-// concurrent requests.
+// trials returns the chosen workloads.
 func (o *options) trials(c *certificate) []rig.Trial {
 	streams := min(o.streams, o.connections)
 	var out []rig.Trial
 	for _, t := range []rig.Trial{
 		{Name: "http", Title: "HTTP/1.1", Connections: o.connections, Exchange: exchange()},
-		{Name: "https", Title: "HTTP/1.1 over TLS", Connections: o.connections, Exchange: c.httpsExchange()},
-		{Name: "h2", Title: fmt.Sprintf("HTTP/2 over TLS, %d streams per connection", streams), Connections: o.connections / streams, Exchange: c.http2Exchange(streams)},
+		{Name: "https", Title: "HTTP/1.1 over TLS", Connections: o.connections, Exchange: c.overTLS(exchange())},
+		{Name: "h2", Title: fmt.Sprintf("HTTP/2 over TLS, %d streams per connection", streams), Connections: o.connections / streams, Exchange: c.overHTTP2(exchange(), streams)},
 	} {
 		t.Unit = "request"
 		paced := t
@@ -37,7 +37,7 @@ func (o *options) trials(c *certificate) []rig.Trial {
 			Exchange: exchangeWith("/tls1"+minor, ""),
 		})
 	}
-	out = append(out, o.ruleTrials()...)
+	out = slices.Concat(out, o.ruleTrials(), o.trafficTrials(c))
 	return slices.DeleteFunc(out, func(t rig.Trial) bool { return !rig.Chosen(o.workloads, t.Name) })
 }
 
@@ -51,9 +51,16 @@ func exchange() rig.Exchange {
 	return rig.Exchange{
 		Request: []byte("GET " + target + " HTTP/1.1\r\nHost: " + host + "\r\nUser-Agent: bench/1\r\nAccept: application/json\r\n" +
 			"Accept-Language: en\r\nCookie: session=0123456789abcdef\r\nX-Client: load\r\n\r\n"),
-		Space: space,
+		Space: space, IsLast: closesConnection,
 		Judge: func(received []byte) (complete, right bool) { return judge(received, want) },
 	}
+}
+
+// closesConnection reports whether a response is the last on its connection. Meridian closes
+// connections for a while after DNS answers have changed, which they do when a cluster starts.
+func closesConnection(response []byte) bool {
+	head, _, _ := bytes.Cut(response, []byte("\r\n\r\n"))
+	return bytes.Contains(head, []byte("\r\nConnection: close"))
 }
 
 // judge reports whether a response is complete, and whether it is the right
@@ -68,7 +75,7 @@ func judge(b, want []byte) (complete, right bool) {
 		return true, false
 	}
 	body := b[end+4:]
-	if len(body) < length && len(b) < space {
+	if len(body) < length && length <= len(want) {
 		return false, false
 	}
 	return true, bytes.HasPrefix(b, []byte("HTTP/1.1 200 ")) && bytes.Equal(body, want)

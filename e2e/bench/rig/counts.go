@@ -32,7 +32,18 @@ func (s *Server) Count(ctx context.Context, t Trial) (Counts, error) {
 		return Counts{}, err
 	}
 	defer l.Close()
-	var counts Counts
+	var sum Counts
+	for _, node := range s.route(t.Exchange) {
+		c, err := node.count(ctx, l, t)
+		if err != nil {
+			return Counts{}, err
+		}
+		sum = Counts{sum.Syscalls + c.Syscalls, sum.Allocations + c.Allocations, sum.Bytes + c.Bytes}
+	}
+	return sum, nil
+}
+
+func (s *Server) count(ctx context.Context, l *Load, t Trial) (counts Counts, err error) {
 	if s.Metrics {
 		if counts, err = s.allocationsPerResponse(ctx, l, t.Rate); err != nil {
 			return Counts{}, err
@@ -83,6 +94,15 @@ func (s *Server) allocated(ctx context.Context) (Counts, error) {
 	objects, objectsErr := findNumber(text, `go_memstats_mallocs_total (\S+)`)
 	size, sizeErr := findNumber(text, `go_memstats_alloc_bytes_total (\S+)`)
 	return Counts{Allocations: objects, Bytes: size}, errors.Join(objectsErr, sizeErr)
+}
+
+// Metric returns the value of one of the server's series, given with its labels.
+func (s *Server) Metric(ctx context.Context, series string) (float64, error) {
+	text, err := scrape(ctx, s.MetricsAddr)
+	if err != nil {
+		return 0, err
+	}
+	return findNumber(text, regexp.QuoteMeta(series)+` (\S+)`)
 }
 
 func scrape(ctx context.Context, at netip.AddrPort) ([]byte, error) {

@@ -26,6 +26,9 @@ type Exchange struct {
 	// one.
 	Judge func(received []byte) (complete, right bool)
 
+	// IsLast reports whether a response announces that the server closes the connection. It may be nil.
+	IsLast func(response []byte) bool
+
 	// Once gives each exchange a connection of its own, which the server has to
 	// close after its response.
 	Once bool
@@ -35,6 +38,9 @@ type Exchange struct {
 
 	// TLS selects the server's TLS address. NewSession performs the handshake.
 	TLS bool
+
+	// Relayed sends the request to the server's Relay. The cost is that of both nodes.
+	Relayed bool
 
 	// NewSession, if set, starts a protocol on a new connection. The session then
 	// replaces Request, Space and Judge.
@@ -263,6 +269,14 @@ func (l *Load) take(f *flow) error {
 		return nil
 	}
 	l.count(f, right)
+	return l.reopenAfterLast(f)
+}
+
+// reopenAfterLast replaces a connection if the response that it has just received was its last.
+func (l *Load) reopenAfterLast(f *flow) error {
+	if l.IsLast != nil && l.IsLast(f.buf[:f.got]) {
+		return l.reopen(f)
+	}
 	return nil
 }
 

@@ -88,6 +88,40 @@ type Server struct {
 	*Process
 	Path    string // of the program's file, absolute
 	Release string // three numbers, "" for Meridian
+
+	// Relay is a second node that relays requests to this one. It may be nil.
+	Relay *Server
+}
+
+// StartRelay starts the server's program once more, as its Relay. The server stops it.
+func (s *Server) StartRelay(at Place, core int, args ...string) (err error) {
+	if err := os.MkdirAll(at.Dir, 0o755); err != nil {
+		return err
+	}
+	relay := &Server{Program: s.Program, Place: at, Path: s.Path}
+	relay.Name += "-relay"
+	if relay.Process, err = Start(append([]string{s.Path}, args...), at.Dir, at.logPath(), core); err != nil {
+		return err
+	}
+	s.Relay = relay
+	fmt.Fprintf(os.Stderr, "%s: process %d relays at %s\n", s.Name, relay.PID(), at.Addr)
+	return nil
+}
+
+// Stop ends the server and its relay.
+func (s *Server) Stop() (err error) {
+	if s.Relay != nil {
+		err = s.Relay.Stop()
+	}
+	return errors.Join(err, s.Process.Stop())
+}
+
+// route returns the nodes that an exchange passes through, in that order.
+func (s *Server) route(x Exchange) []*Server {
+	if x.Relayed {
+		return []*Server{s.Relay, s}
+	}
+	return []*Server{s}
 }
 
 // Launch starts a program in a folder of its own under root and waits until
@@ -308,21 +342,21 @@ func newPlace(root, name string) (Place, error) {
 	if err != nil {
 		return p, err
 	}
-	addrs, err := freeAddrs(3)
+	addrs, err := FreeAddrs(3)
 	if err == nil {
 		p.Addr, p.TLSAddr, p.MetricsAddr = addrs[0], addrs[1], addrs[2]
 	}
 	return p, err
 }
 
-// freeAddrs returns n different results of FreeAddr.
-func freeAddrs(n int) (out []netip.AddrPort, err error) {
+// FreeAddrs returns n different results of FreeAddr, none of which is reserved.
+func FreeAddrs(n int, reserved ...netip.AddrPort) (out []netip.AddrPort, err error) {
 	for len(out) < n {
 		addr, err := FreeAddr()
 		if err != nil {
 			return nil, err
 		}
-		if !slices.Contains(out, addr) {
+		if !slices.Contains(out, addr) && !slices.Contains(reserved, addr) {
 			out = append(out, addr)
 		}
 	}
@@ -330,11 +364,12 @@ func freeAddrs(n int) (out []netip.AddrPort, err error) {
 }
 
 // addrFor returns the address that an exchange connects to.
-func (p Place) addrFor(x Exchange) netip.AddrPort {
+func (s *Server) addrFor(x Exchange) netip.AddrPort {
+	first := s.route(x)[0]
 	if x.TLS {
-		return p.TLSAddr
+		return first.TLSAddr
 	}
-	return p.Addr
+	return first.Addr
 }
 
 // Write writes a file into the folder, and creates the parent folders of the

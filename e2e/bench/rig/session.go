@@ -25,6 +25,10 @@ type Session interface {
 	Receive(done func(stream int, right bool)) error
 }
 
+// ErrReconnect is returned by Session.Receive if the server has ended the session gracefully. It has
+// not processed the outstanding requests, so they are sent again on a new connection.
+var ErrReconnect = errors.New("the server has asked for a new connection")
+
 // socket adapts a non-blocking socket for a Session. Load owns and closes the
 // file descriptor.
 type socket struct {
@@ -89,7 +93,22 @@ func (l *Load) receiveOnSession(first *flow) error {
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		return nil
 	}
+	if errors.Is(err, ErrReconnect) {
+		return l.moveSession(first)
+	}
 	return l.restartSession(first)
+}
+
+// moveSession replaces a connection and repeats its outstanding requests.
+func (l *Load) moveSession(first *flow) error {
+	l.end(first)
+	err := l.open(first)
+	for _, f := range l.flows {
+		if err == nil && f.first == first && !f.due.IsZero() {
+			err = l.sendOnSession(f)
+		}
+	}
+	return err
 }
 
 // restartSession replaces a failed connection and counts its outstanding requests

@@ -47,7 +47,7 @@ func (s *Settings) NewStage(root string, backends int) (*Stage, error) {
 	if err := moreFiles(); err != nil {
 		return nil, err
 	}
-	addrs, err := freeAddrs(backends)
+	addrs, err := FreeAddrs(backends)
 	if err != nil {
 		return nil, err
 	}

@@ -21,6 +21,9 @@ type Trial struct {
 	Rate        int    // exchanges a second; 0: as many as connections and server allow
 	Servers     string // limits the trial to these servers, separated by commas
 	Exchange
+
+	// MinDuration extends short rounds, for responses that take a large part of one.
+	MinDuration time.Duration
 }
 
 // Sample is the result of one trial of one server in one round.
@@ -37,15 +40,28 @@ func (s *Server) Try(t Trial, d time.Duration) (Sample, error) {
 	}
 	defer l.Close()
 	var out Sample
-	used, err := s.Charge(func() error {
-		tally, err := l.Run(d, t.Rate)
+	used, err := chargeAll(s.route(t.Exchange), func() error {
+		tally, err := l.Run(max(d, t.MinDuration), t.Rate)
 		out.Tally = *tally
 		return err
 	})
 	if out.Answered > 0 {
-		out.Cost = used.CPU / time.Duration(out.Answered)
+		out.Cost = used / time.Duration(out.Answered)
 	}
 	return out, err
+}
+
+// chargeAll calls work and returns the CPU time that the servers used meanwhile.
+func chargeAll(servers []*Server, work func() error) (time.Duration, error) {
+	if len(servers) == 0 {
+		return 0, work()
+	}
+	var others time.Duration
+	first, err := servers[0].Charge(func() (err error) {
+		others, err = chargeAll(servers[1:], work)
+		return err
+	})
+	return first.CPU + others, err
 }
 
 // warmLoad opens the connections of a trial and uses them for the duration d. The caller

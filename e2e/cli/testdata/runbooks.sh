@@ -70,7 +70,8 @@ health westeurope up
 serve japaneast-1
 ready japaneast-1
 health japaneast up
-get 127.0.0.3 / contoso-japaneast-01.direct.gtm.test
+# The region was added without a backend, and its direct name must not hide that.
+shows no_local_backend curl -si -H "Host: contoso-japaneast-01.direct.gtm.test" http://127.0.0.3:8080/
 #run services.md#adding-a-region
 [ "$(answer 133.11.0.0/16)" = 127.0.0.3 ]
 

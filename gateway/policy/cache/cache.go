@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
+	"encoding/binary"
 	"encoding/hex"
 	"log/slog"
 	"net/url"
@@ -245,8 +246,21 @@ func keyText(s string) string {
 	return url.QueryEscape(s[:min(len(s), maxKeyPath)])
 }
 
-// digest returns a collision-resistant hash of a list of strings.
+// digest returns a collision-resistant hash of a list of strings. It hashes the encoding of
+// appendStrings in pieces, so that large cookies need no allocation.
 func digest(parts ...string) string {
-	sum := sha256.Sum256(appendStrings(make([]byte, 0, 512), parts))
-	return hex.EncodeToString(sum[:])
+	const piece = 512
+	hash := sha256.New()
+	b := binary.AppendVarint(make([]byte, 0, piece+binary.MaxVarintLen64), int64(len(parts)))
+	for _, s := range parts {
+		b = binary.AppendVarint(b, int64(len(s)))
+		for len(b)+len(s) > piece {
+			n := max(0, piece-len(b))
+			hash.Write(append(b, s[:n]...))
+			b, s = b[:0], s[n:]
+		}
+		b = append(b, s...)
+	}
+	hash.Write(b)
+	return hex.EncodeToString(hash.Sum(b[:0]))
 }

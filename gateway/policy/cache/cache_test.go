@@ -288,3 +288,33 @@ func TestDefaultTTLSeparatesUnknownHeaders(t *testing.T) {
 	expect(t, c, "GET /stated|X-Scope-Orgid: acme", "200 all|CC: max-age=60", "miss 200 all")
 	expect(t, c, "GET /stated|X-Scope-Orgid: globex", "", "hit 200 all")
 }
+
+// Outbound policies can change the request's headers before the response has been stored.
+func TestResponseIsStoredUnderOriginalHeaders(t *testing.T) {
+	ctx, send := t.Context(), reply("200 acme|CC: max-age=60|Vary: Org")
+	for name, fetch := range map[string]func(*Transaction) *http.Response{
+		"RoundTrip": func(tx *Transaction) *http.Response {
+			resp, _ := tx.RoundTrip(ctx, Rules{MaxTTL: time.Hour}, Backend{Send: send})
+			return resp
+		},
+		"Save": func(tx *Transaction) *http.Response {
+			tx.Lookup(ctx, false)
+			resp, _ := send(ctx, nil)
+			tx.Save(ctx, resp, SaveOptions{Duration: time.Minute})
+			return resp
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newCache(t, Options{})
+			tx := begin(c, "GET /|Org: acme")
+			header := tx.req.Header
+			resp := fetch(tx)
+			header.Set("Org", "globex")
+			_, _ = io.Copy(io.Discard, resp.Body)
+			resp.Body.Close()
+			tx.Close()
+			expect(t, c, "GET /|Org: acme", "", "hit 200 acme")
+			expect(t, c, "GET /|Org: globex", "200 globex", "miss 200 globex")
+		})
+	}
+}

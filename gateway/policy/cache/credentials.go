@@ -5,19 +5,81 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"unicode/utf8"
 )
 
 // IsCredential reports whether a header or query parameter may identify a user. It errs on
 // the side of yes, because that only costs a cache miss.
 // User-Agent is exempt, although its name contains "user".
 func IsCredential(name string, values []string) bool {
-	name = strings.ToLower(name)
-	if name == "user-agent" || name == "sec-fetch-user" {
+	lower := appendLower(make([]byte, 0, 64), name)
+	if string(lower) == "user-agent" || string(lower) == "sec-fetch-user" {
 		return false
 	}
-	return containsAny(name, "auth", "cookie", "key", "token", "jwt", "session", "secret", "password", "credential", "signature",
-		"cert", "assertion", "principal", "identity", "user", "email", "account", "tenant", "client-id") ||
-		slices.ContainsFunc(values, func(v string) bool { return containsAny(v, "eyJ", "Bearer ") }) // a JWT begins with eyJ
+	// A JWT begins with eyJ.
+	hasToken := func(v string) bool { return strings.Contains(v, "eyJ") || strings.Contains(v, "Bearer ") }
+	return hasCredentialWord(lower) || slices.ContainsFunc(values, hasToken)
+}
+
+// hasCredentialWord reports whether a lower-case name contains a word that suggests a credential. It
+// reads the name only once, because it runs for every header of every request.
+func hasCredentialWord(name []byte) bool {
+	for ; len(name) >= len("key"); name = name[1:] {
+		if startsWithCredentialWord(name) {
+			return true
+		}
+	}
+	return false
+}
+
+func startsWithCredentialWord(name []byte) bool {
+	switch name[0] {
+	case 'a':
+		return startsWithAny(name, "account", "assertion", "auth")
+	case 'c':
+		return startsWithAny(name, "cert", "client-id", "cookie", "credential")
+	case 'e':
+		return startsWithAny(name, "email")
+	case 'i':
+		return startsWithAny(name, "identity")
+	case 'j':
+		return startsWithAny(name, "jwt")
+	case 'k':
+		return startsWithAny(name, "key")
+	case 'p':
+		return startsWithAny(name, "password", "principal")
+	case 's':
+		return startsWithAny(name, "secret", "session", "signature")
+	case 't':
+		return startsWithAny(name, "tenant", "token")
+	case 'u':
+		return startsWithAny(name, "user")
+	}
+	return false
+}
+
+func startsWithAny(name []byte, words ...string) bool {
+	for _, word := range words {
+		if len(name) >= len(word) && name[1] == word[1] && string(name[:len(word)]) == word { // most differ at index 1
+			return true
+		}
+	}
+	return false
+}
+
+// appendLower is like strings.ToLower, but does not allocate for ASCII.
+func appendLower(b []byte, s string) []byte {
+	for i := range len(s) {
+		c := s[i]
+		if c >= utf8.RuneSelf {
+			return append(b, strings.ToLower(s[i:])...)
+		}
+		if 'A' <= c && c <= 'Z' {
+			c += 'a' - 'A'
+		}
+		b = append(b, c)
+	}
+	return b
 }
 
 // IsTracing reports whether a header only identifies a request in logs and traces.

@@ -30,6 +30,7 @@ func (t *Transaction) Lookup(ctx context.Context, allowPrivate bool) (found *Sav
 	if t.load(ctx); t.stored != nil && t.stored.ttl(t.now()) > 0 {
 		return &Saved{t.hit(nil), t.stored.lifetime, t.stored.tag}, true //nolint:bodyclose // it is returned
 	}
+	t.keepHeader()
 	t.fetch, _ = t.cache.fetches.begin(t.url, "")
 	return nil, true
 }

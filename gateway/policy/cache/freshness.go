@@ -47,8 +47,11 @@ func listMembers(lines []string) (members []string) {
 type directives map[string]string
 
 func parseDirectives(h http.Header) directives {
-	if h["Cache-Control"] == nil && strings.EqualFold(h.Get("Pragma"), "no-cache") {
-		return directives{"no-cache": ""}
+	if h["Cache-Control"] == nil {
+		if strings.EqualFold(h.Get("Pragma"), "no-cache") {
+			return directives{"no-cache": ""}
+		}
+		return nil
 	}
 	d := directives{}
 	for _, member := range listMembers(h["Cache-Control"]) {

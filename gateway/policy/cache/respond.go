@@ -24,8 +24,9 @@ func newResponse(status int, h http.Header, body []byte) *http.Response {
 }
 
 // response returns e as the response to a request, applying its conditions and range.
+// The response takes over the headers of e, so it must be called only once.
 func (e *entry) response(method string, request http.Header, now time.Time) *http.Response {
-	status, h, body := e.status, e.header.Clone(), e.body
+	status, h, body := e.status, e.header, e.body
 	h.Set("Age", strconv.FormatInt(int64(max(0, now.Sub(e.created))/time.Second), 10))
 	if status == http.StatusOK && e.notModified(request) {
 		for _, name := range []string{"Content-Type", "Content-Encoding", "Content-Language"} { // RFC 9110 §15.4.5

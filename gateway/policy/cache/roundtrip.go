@@ -68,6 +68,7 @@ func (t *Transaction) RoundTrip(ctx context.Context, rules Rules, b Backend) (*h
 	case ctx.Err() != nil:
 		return nil, ctx.Err()
 	}
+	t.keepHeader()
 	return t.forward(ctx, rules, b.Send)
 }
 

@@ -32,7 +32,7 @@ type Request struct {
 	API     string
 	Method  string
 	URL     *url.URL    // as the client sent it, with the host
-	Header  http.Header // as the backend would receive it; must not change afterwards
+	Header  http.Header // as the backend would receive it; must not change until RoundTrip or Lookup has returned
 	HasBody bool
 	// Partition lists everything else that the response depends on, including the user's
 	// credentials. Requests share responses only if their partitions are equal.
@@ -87,6 +87,10 @@ func (t *Transaction) releaseStored() {
 // A response that replaces an error has "fwd=stale; detail=stale-if-error", and a request whose method
 // bypasses the cache has "fwd=method".
 func (t *Transaction) Status() string { return "Meridian; " + t.status }
+
+// keepHeader copies the request's headers. After a miss they select the key of the response, which is
+// stored only when policies may have changed them.
+func (t *Transaction) keepHeader() { t.req.Header = t.req.Header.Clone() }
 
 // report adds the result to the metrics and the access log.
 func (t *Transaction) report(ctx context.Context) {

@@ -5,10 +5,19 @@ import (
 	"encoding/hex"
 	"slices"
 	"strings"
+	"uuid"
 )
 
 // guid is a System.Guid. Its bytes are in the same order as in its text form.
-type guid [16]byte
+type guid = uuid.UUID
+
+// littleEndian reverses the bytes in each of the first three groups, as byte arrays have them.
+func littleEndian(g guid) guid {
+	slices.Reverse(g[:4])
+	slices.Reverse(g[4:6])
+	slices.Reverse(g[6:8])
+	return g
+}
 
 func guidMembers() []member {
 	return append(append(formatMembers(), parseMembers(kGUID)...), []member{
@@ -17,18 +26,15 @@ func guidMembers() []member {
 			if len(a[0].bytes()) != len(guid{}) {
 				panic(fail(Argument, "Byte array for GUID must be exactly 16 bytes long."))
 			}
-			g := guid(a[0].bytes())
-			slices.Reverse(g[:4]) // the first three groups are little-endian
-			slices.Reverse(g[4:6])
-			slices.Reverse(g[6:8])
-			return object(kGUID, g)
+			return object(kGUID, littleEndian(guid(a[0].bytes())))
 		}},
 		{"new(string! g)", func(_ *frame, a []Value) Value { return parse(a[0].s, kGUID) }},
 		{"static Empty Guid", fixed(object(kGUID, guid{}))},
 		{"static NewGuid() Guid", newGUID},
-		{"ToByteArray() byte[]", func(_ *frame, a []Value) Value { // the first three fields are little-endian
+		{"ToByteArray() byte[]", func(_ *frame, a []Value) Value {
 			g, _ := a[0].o.(guid)
-			return bytesOf([]byte{g[3], g[2], g[1], g[0], g[5], g[4], g[7], g[6], g[8], g[9], g[10], g[11], g[12], g[13], g[14], g[15]})
+			g = littleEndian(g)
+			return bytesOf(g[:])
 		}},
 	}...)
 }
@@ -41,12 +47,6 @@ func newGUID(f *frame, _ []Value) Value {
 	g[6] = g[6]&0x0f | 0x40
 	g[8] = g[8]&0x3f | 0x80
 	return object(kGUID, g)
-}
-
-// String returns the form with hyphens, in lower case.
-func (g guid) String() string {
-	h := hex.EncodeToString(g[:])
-	return strings.Join([]string{h[:8], h[8:12], h[12:16], h[16:20], h[20:]}, "-")
 }
 
 // formatGUID implements Guid.ToString(format). s must be in the hyphenated form.

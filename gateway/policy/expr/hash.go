@@ -10,13 +10,11 @@ import (
 // hasher represents a HashAlgorithm. For an HMAC, the function captures the key.
 type hasher func() hash.Hash
 
-// hashConstructors returns the constructors of an unkeyed hash algorithm.
+// hashConstructors returns the constructors of a hash algorithm, or of its HMAC.
 func hashConstructors(k kind, algorithm hasher) []member {
-	return []member{{"new()", fixed(object(k, algorithm))}, {"static Create() this", fixed(object(k, algorithm))}}
-}
-
-// hmacConstructors returns the constructor of an HMAC.
-func hmacConstructors(k kind, algorithm hasher) []member {
+	if k < kHMACMD5 { // the kinds of HMACs follow those of the unkeyed algorithms
+		return []member{{"new()", fixed(object(k, algorithm))}, {"static Create() this", fixed(object(k, algorithm))}}
+	}
 	return []member{{"new(byte[]! key)", func(_ *frame, a []Value) Value {
 		key := a[0].bytes()
 		return object(k, hasher(func() hash.Hash { return hmac.New(algorithm, key) }))

@@ -128,12 +128,9 @@ func (l *lexer) scan(t *token) {
 
 func (l *lexer) name(t *token) {
 	rest := l.src[l.i:]
-	end := strings.IndexFunc(rest, func(r rune) bool { return r != '_' && !unicode.IsLetter(r) && !unicode.IsDigit(r) })
-	if end < 0 {
-		end = len(rest)
-	}
-	t.kind, t.text = tokName, rest[:end]
-	l.i += end
+	after := strings.TrimLeftFunc(rest, func(r rune) bool { return r == '_' || unicode.IsLetter(r) || unicode.IsDigit(r) })
+	t.kind, t.text = tokName, rest[:len(rest)-len(after)]
+	l.i += len(t.text)
 }
 
 // skipSpace skips white space and comments.

@@ -50,8 +50,11 @@ func (m member) method() bool { return strings.Contains(m.sig, "(") }
 func membersOf(t Type, static bool) []member {
 	var out []member
 	for t = t.nonNullable(); ; t = t.parent() {
-		if rows := classes()[t.kind()].members; rows != nil {
-			out = append(out, slices.DeleteFunc(rows(), func(m member) bool { return m.static() != static })...)
+		switch c := classes()[t.kind()]; {
+		case c.members != nil:
+			out = append(out, slices.DeleteFunc(c.members(), func(m member) bool { return m.static() != static })...)
+		case c.hash != nil && static:
+			out = hashConstructors(t.kind(), c.hash)
 		}
 		if static || t == Any {
 			return out

@@ -1,10 +1,14 @@
 package expr
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
-// statement is a node of a block.
-type statement interface {
-	build(c *compiler) action
+// statement is a parsed statement.
+type statement struct {
+	exits flow // the ways in which control can leave it
+	build func(c *compiler) action
 }
 
 type (
@@ -14,48 +18,13 @@ type (
 		name string
 		x    node // initial value, or nil
 	}
-	exprStmt struct {
-		position
-		x node
-	}
-	returnStmt struct {
-		position
-		x node
-	}
-	ifStmt struct {
-		position
-		cond    node
-		yes, no statement
-	}
-	blockStmt struct {
-		position
-		list []statement
-	}
-	foreachStmt struct {
-		position
-		name string
-		typ  typeRef
-		x    node
-		body statement
-	}
 	loopStmt struct {
-		position
 		init, step []statement
 		cond       node // nil for an endless loop
 		body       statement
 		doWhile    bool // the condition is tested after the body
 	}
-	jumpStmt struct {
-		position
-		word string // break or continue
-	}
-	// listStmt holds the variables that one statement declares: int a = 1, b = 2.
-	listStmt struct {
-		position
-		list []statement
-	}
 	switchStmt struct {
-		position
 		x     node
 		cases []switchCase
 	}
@@ -67,7 +36,6 @@ type (
 		body      []statement
 	}
 	tryStmt struct {
-		position
 		body, finally []statement
 		catches       []catchClause
 	}
@@ -76,10 +44,6 @@ type (
 		kind string // exception type, or "" to catch all
 		name string // name of the variable
 		body []statement
-	}
-	throwStmt struct {
-		position
-		x node
 	}
 )
 
@@ -105,12 +69,11 @@ func (p *parser) statements() []statement {
 func (p *parser) statement() statement {
 	defer p.nest()()
 	t := p.peek()
-	at := position(t.pos)
 	if t.is("{") {
-		return &blockStmt{at, p.block()}
+		return block(p.block()...)
 	}
 	if t.kind == tokName {
-		if s := p.keyword(t, at); s != nil {
+		if s := p.keyword(t); s.build != nil {
 			return s
 		}
 	}
@@ -143,41 +106,37 @@ func (p *parser) atFunction() bool {
 	return after.is("(") || after.is("<")
 }
 
-// keyword parses a statement that starts with a keyword; nil if none does.
-func (p *parser) keyword(t token, at position) statement {
+// keyword parses a statement that starts with a keyword. It returns the zero value if none does.
+func (p *parser) keyword(t token) statement {
 	switch t.text {
 	case "return":
-		return &returnStmt{at, p.operand()}
+		return returnStatement(t.pos, p.operand())
 	case "throw":
-		return &throwStmt{at, p.operand()}
+		return throwStatement(t.pos, p.operand())
 	case "break", "continue":
 		p.next()
 		p.expect(";")
-		return &jumpStmt{at, t.text}
+		return jumpStatement(t)
 	case "if":
-		s := &ifStmt{position: at, cond: p.condition(), yes: p.statement()}
-		if p.accept("else") {
-			s.no = p.statement()
-		}
-		return s
+		return p.ifStatement()
 	case "while":
-		return &loopStmt{position: at, cond: p.condition(), body: p.statement()}
+		return loopStmt{cond: p.condition(), body: p.statement()}.statement()
 	case "do":
-		return p.doWhile(at)
+		return p.doWhile()
 	case "for":
-		return p.loop(at)
+		return p.loop()
 	case "foreach":
-		return p.foreach(at)
+		return p.foreach()
 	case "try":
-		return p.try(at)
+		return p.try()
 	case "switch":
-		return p.switchStatement(at)
+		return p.switchStatement()
 	case "using": // no supported type needs to be disposed
 		p.next()
 		p.expect("(")
 		held := p.simple()
 		p.expect(")")
-		return &blockStmt{at, []statement{held, p.statement()}}
+		return block(held, p.statement())
 	case "unchecked": // the default in C#
 		p.next()
 		return p.statement()
@@ -185,18 +144,18 @@ func (p *parser) keyword(t token, at position) statement {
 		failAt(t.pos, "the statement %s is not supported in a policy expression; supported statements are var, assignment, if, switch, for, foreach, while, do, try, using, throw and return",
 			t.text)
 	}
-	return nil
+	return statement{}
 }
 
-func (p *parser) doWhile(at position) statement {
+func (p *parser) doWhile() statement {
 	p.next()
-	s := &loopStmt{position: at, doWhile: true, body: p.statement()}
+	s := loopStmt{doWhile: true, body: p.statement()}
 	if !p.isWord("while") {
 		p.expect("while")
 	}
 	s.cond = p.condition()
 	p.expect(";")
-	return s
+	return s.statement()
 }
 
 // operand parses the optional value between return or throw and the semicolon.
@@ -219,29 +178,18 @@ func (p *parser) condition() node {
 	return x
 }
 
-func (p *parser) foreach(at position) statement {
-	p.next()
-	p.expect("(")
-	s := &foreachStmt{position: at, typ: p.typ(), name: p.ident().text}
-	p.expect("in")
-	s.x = p.expression()
-	p.expect(")")
-	s.body = p.statement()
-	return s
-}
-
 // loop parses for (init; condition; step) body.
-func (p *parser) loop(at position) statement {
+func (p *parser) loop() statement {
 	p.next()
 	p.expect("(")
-	s := &loopStmt{position: at, init: p.simpleList(";")}
+	s := loopStmt{init: p.simpleList(";")}
 	if !p.isOp(";") {
 		s.cond = p.expression()
 	}
 	p.expect(";")
 	s.step = p.simpleList(")")
 	s.body = p.statement()
-	return s
+	return s.statement()
 }
 
 // simpleList parses statements separated by commas.
@@ -261,16 +209,16 @@ func (p *parser) simple() statement {
 	t := p.peek()
 	ref, ok := p.declares()
 	if !ok {
-		return &exprStmt{position(t.pos), p.expression()}
+		return expressionStatement(t.pos, p.expression())
 	}
-	all := &listStmt{position(t.pos), []statement{p.variable(t, ref)}}
+	all := []statement{p.variable(t, ref)}
 	if p.isOp(",") && ref.name == "var" {
 		failAt(p.peek().pos, "var can declare only one variable; use an explicit type or separate declarations")
 	}
 	for p.accept(",") {
-		all.list = append(all.list, p.variable(p.peek(), ref))
+		all = append(all, p.variable(p.peek(), ref))
 	}
-	return all
+	return statement{flowNext, func(c *compiler) action { return c.sequence(all) }}
 }
 
 // variable parses the name and the value of a declaration. T[] x = {…} is short for
@@ -284,7 +232,7 @@ func (p *parser) variable(t token, ref typeRef) statement {
 	default:
 		s.x = p.expression()
 	}
-	return s
+	return statement{flowNext, s.build}
 }
 
 // declares parses a type if a declaration follows.
@@ -299,9 +247,9 @@ func (p *parser) declares() (typeRef, bool) {
 	return typeRef{}, false
 }
 
-func (p *parser) try(at position) statement {
+func (p *parser) try() statement {
 	t := p.next()
-	s := &tryStmt{position: at, body: p.block()}
+	s := &tryStmt{body: p.block()}
 	for p.isWord("catch") {
 		s.catches = append(s.catches, p.catch())
 	}
@@ -311,7 +259,7 @@ func (p *parser) try(at position) statement {
 	if len(s.catches) == 0 && s.finally == nil {
 		failAt(t.pos, "try needs a catch or a finally")
 	}
-	return s
+	return statement{s.exits(), s.build}
 }
 
 func (p *parser) catch() catchClause {
@@ -327,13 +275,13 @@ func (p *parser) catch() catchClause {
 	return c
 }
 
-func (p *parser) switchStatement(at position) statement {
-	s := &switchStmt{position: at, x: p.condition()}
+func (p *parser) switchStatement() statement {
+	s := &switchStmt{x: p.condition()}
 	p.expect("{")
 	for !p.accept("}") {
 		s.cases = append(s.cases, p.switchCase())
 	}
-	return s
+	return statement{s.exits(), s.build}
 }
 
 // switchCase parses labels and the statements after them.
@@ -369,57 +317,30 @@ const (
 // exits returns the set of ways in which control can leave a list of statements.
 func exits(list ...statement) (set flow) {
 	for _, s := range list {
-		how := exitsOf(s)
-		if set |= how &^ flowNext; how&flowNext == 0 {
+		if set |= s.exits &^ flowNext; s.exits&flowNext == 0 {
 			return set
 		}
 	}
 	return set | flowNext
 }
 
-func exitsOf(s statement) flow {
-	switch s := s.(type) {
-	case *returnStmt, *throwStmt:
-		return flowReturn
-	case *jumpStmt:
-		return s.how()
-	case *blockStmt:
-		return exits(s.list...)
-	case *ifStmt:
-		if s.no == nil {
-			return exits(s.yes) | flowNext
-		}
-		return exits(s.yes) | exits(s.no)
-	case *loopStmt:
-		if l, ok := s.cond.(*literalNode); s.cond == nil || ok && l.v.bool() {
-			return flowReturn
-		}
-	case *tryStmt:
-		set := exits(s.body...)
-		for _, c := range s.catches {
-			set |= exits(c.body...)
-		}
-		if last := exits(s.finally...); last&flowNext == 0 {
-			return last
-		}
-		return set
-	case *switchStmt:
-		return s.exits()
+func (s *tryStmt) exits() flow {
+	set := exits(s.body...)
+	for _, c := range s.catches {
+		set |= exits(c.body...)
 	}
-	return flowNext
+	if last := exits(s.finally...); last&flowNext == 0 {
+		return last
+	}
+	return set
 }
 
-func (s *switchStmt) exits() flow {
-	set := flowNext // without a default, it is possible that no case matches
-	for _, c := range s.cases {
-		if c.isDefault {
-			set &^= flowNext
-		}
-	}
+func (s *switchStmt) exits() (set flow) {
 	for _, c := range s.cases {
 		set |= exits(c.body...)
 	}
-	if set&flowBreak != 0 {
+	alwaysMatches := slices.ContainsFunc(s.cases, func(c switchCase) bool { return c.isDefault })
+	if set&flowBreak != 0 || !alwaysMatches {
 		set |= flowNext
 	}
 	return set &^ flowBreak
@@ -482,22 +403,24 @@ func (c *compiler) scoped(list ...statement) action {
 	return a
 }
 
-func (s *blockStmt) build(c *compiler) action { return c.scoped(s.list...) }
+func block(list ...statement) statement {
+	return statement{exits(list...), func(c *compiler) action { return c.scoped(list...) }}
+}
 
-func (s *listStmt) build(c *compiler) action { return c.sequence(s.list) }
-
-func (s *exprStmt) build(c *compiler) action {
-	switch s.x.(type) {
-	case *callNode, *assignNode, *guardNode, *newNode:
-	default:
-		c.problem(s.at(), "only a call, an assignment, ++ or -- can be used as a statement")
-		return noop
-	}
-	x := s.x.compile(c)
-	return func(f *frame) flow {
-		x.run(f)
-		return flowNext
-	}
+func expressionStatement(at int, n node) statement {
+	return statement{flowNext, func(c *compiler) action {
+		switch n.(type) {
+		case *callNode, *assignNode, *guardNode, *newNode:
+		default:
+			c.problem(at, "only a call, an assignment, ++ or -- can be used as a statement")
+			return noop
+		}
+		x := n.compile(c)
+		return func(f *frame) flow {
+			x.run(f)
+			return flowNext
+		}
+	}}
 }
 
 func (s *varStmt) build(c *compiler) action {
@@ -537,19 +460,21 @@ func (s *varStmt) value(c *compiler) typed {
 	return y
 }
 
-func (s *returnStmt) build(c *compiler) action {
-	if s.x == nil {
-		c.problem(s.at(), "return needs a value")
-		return noop
-	}
-	x := c.value(s.x)
-	if !x.bad() {
-		c.returns.join(c, s.at(), x.t)
-	}
-	return func(f *frame) flow {
-		f.ret = x.run(f)
-		return flowReturn
-	}
+func returnStatement(at int, result node) statement {
+	return statement{flowReturn, func(c *compiler) action {
+		if result == nil {
+			c.problem(at, "return needs a value")
+			return noop
+		}
+		x := c.value(result)
+		if !x.bad() {
+			c.returns.join(c, at, x.t)
+		}
+		return func(f *frame) flow {
+			f.ret = x.run(f)
+			return flowReturn
+		}
+	}}
 }
 
 // join widens the block's result type to include t. Return statements may have different types,
@@ -577,38 +502,42 @@ func (c *compiler) condition(n node) code {
 	return x.run
 }
 
-func (s *ifStmt) build(c *compiler) action {
-	n := len(c.locals)
-	cond := c.condition(s.cond)
-	yes, no := c.scoped(s.yes), action(noop)
-	if s.no != nil {
-		no = c.scoped(s.no)
+func (p *parser) ifStatement() statement {
+	test, then, otherwise := p.condition(), p.statement(), []statement(nil)
+	if p.accept("else") {
+		otherwise = append(otherwise, p.statement())
 	}
-	c.closeScope(n)
-	return func(f *frame) flow {
-		if cond(f).bool() {
-			return yes(f)
+	return statement{then.exits | exits(otherwise...), func(c *compiler) action {
+		n := len(c.locals)
+		cond, yes, no := c.condition(test), c.scoped(then), c.scoped(otherwise...)
+		c.closeScope(n)
+		return func(f *frame) flow {
+			if cond(f).bool() {
+				return yes(f)
+			}
+			return no(f)
 		}
-		return no(f)
-	}
+	}}
 }
 
-func (s *jumpStmt) how() flow {
-	if s.word == "continue" {
-		return flowContinue
-	}
-	return flowBreak
+func jumpStatement(word token) statement {
+	how := map[string]flow{"break": flowBreak, "continue": flowContinue}[word.text]
+	return statement{how, func(c *compiler) action {
+		if c.loops == 0 && (c.switches == 0 || how == flowContinue) {
+			c.problem(word.pos, "%s can only be used inside a loop", word.text)
+		}
+		return func(*frame) flow { return how }
+	}}
 }
 
-func (s *jumpStmt) build(c *compiler) action {
-	how := s.how()
-	if c.loops == 0 && (c.switches == 0 || s.word == "continue") {
-		c.problem(s.at(), "%s can only be used inside a loop", s.word)
+func (s loopStmt) statement() statement {
+	if l, ok := s.cond.(*literalNode); s.cond == nil || ok && l.v.bool() {
+		return statement{flowReturn, s.build}
 	}
-	return func(*frame) flow { return how }
+	return statement{flowNext, s.build}
 }
 
-func (s *loopStmt) build(c *compiler) action {
+func (s loopStmt) build(c *compiler) action {
 	n := len(c.locals)
 	c.loops++
 	init := c.sequence(s.init)
@@ -637,33 +566,42 @@ func (s *loopStmt) build(c *compiler) action {
 	}
 }
 
-func (s *foreachStmt) build(c *compiler) action {
-	x := c.value(s.x)
-	t, n := x.t.iterElem(), len(c.locals)
-	if t.is(kBad) && !x.bad() {
-		c.problem(s.x.at(), "foreach requires a collection, not %s", x.t)
-	}
-	if s.typ.name != "var" {
-		t, _ = c.resolve(s.typ)
-	}
-	slot := c.declare(s.at(), s.name, t)
-	c.loops++
-	body := c.scoped(s.body)
-	c.loops--
-	c.closeScope(n)
-	return func(f *frame) flow {
-		for _, it := range items(f, x.run(f)) {
-			f.step(1)
-			f.locals[slot] = unbox(it, t)
-			switch body(f) {
-			case flowReturn:
-				return flowReturn
-			case flowBreak:
-				return flowNext
-			}
+func (p *parser) foreach() statement {
+	at := p.next().pos
+	p.expect("(")
+	declared, name := p.typ(), p.ident().text
+	p.expect("in")
+	collection := p.expression()
+	p.expect(")")
+	each := p.statement()
+	return statement{flowNext, func(c *compiler) action {
+		x := c.value(collection)
+		t, n := x.t.iterElem(), len(c.locals)
+		if t.is(kBad) && !x.bad() {
+			c.problem(collection.at(), "foreach requires a collection, not %s", x.t)
 		}
-		return flowNext
-	}
+		if declared.name != "var" {
+			t, _ = c.resolve(declared)
+		}
+		slot := c.declare(at, name, t)
+		c.loops++
+		body := c.scoped(each)
+		c.loops--
+		c.closeScope(n)
+		return func(f *frame) flow {
+			for _, it := range items(f, x.run(f)) {
+				f.step(1)
+				f.locals[slot] = unbox(it, t)
+				switch body(f) {
+				case flowReturn:
+					return flowReturn
+				case flowBreak:
+					return flowNext
+				}
+			}
+			return flowNext
+		}
+	}}
 }
 
 // build compiles a switch: the first case with a label equal to the value runs,
@@ -715,20 +653,17 @@ func (c *compiler) label(hole *holeNode, label node) code {
 	return c.value(label).then(Bool, func(f *frame, v Value) Value { return boolean(v.same(f.locals[hole.slot])) }).run
 }
 
-func (s *throwStmt) build(c *compiler) action {
-	if s.x == nil {
-		return func(f *frame) flow {
-			if f.caught != nil {
-				panic(f.caught)
-			}
-			panic(fail(Thrown, "rethrown"))
+func throwStatement(at int, thrown node) statement {
+	return statement{flowReturn, func(c *compiler) action {
+		if thrown == nil {
+			return func(f *frame) flow { panic(cmp.Or(f.caught, fail(Thrown, "rethrown"))) }
 		}
-	}
-	x := c.value(s.x)
-	if !x.bad() && !x.t.is(kException) {
-		c.problem(s.at(), "throw needs an Exception, not %s", x.t)
-	}
-	return func(f *frame) flow { panic(fail(Thrown, x.run(f).String())) }
+		x := c.value(thrown)
+		if !x.bad() && !x.t.is(kException) {
+			c.problem(at, "throw needs an Exception, not %s", x.t)
+		}
+		return func(f *frame) flow { panic(fail(Thrown, x.run(f).String())) }
+	}}
 }
 
 // handler is a compiled catch.

@@ -149,11 +149,13 @@ type class struct {
 	names   string // separated by spaces
 	full    string
 	members func() []member
+	hash    hasher // set instead of members for a hash algorithm
 	values  string // enum member names in numeric order; "Name=n" sets an explicit value
 }
 
 // classes returns all supported types, indexed by kind. Returning an array avoids an allocation.
 func classes() [kBad + 1]class {
+	const crypto = "System.Security.Cryptography."
 	return [kBad + 1]class{
 		kAny:              {names: "object Object dynamic", full: "System.Object", members: objectMembers},
 		kNull:             {names: "<null>", full: ""},
@@ -232,46 +234,18 @@ func classes() [kBad + 1]class {
 		kJValue:          {names: "JValue", full: "Newtonsoft.Json.Linq.JValue", members: jvalueMembers},
 		kJProperty:       {names: "JProperty", full: "Newtonsoft.Json.Linq.JProperty", members: jpropertyMembers},
 		kHash:            {names: "HashAlgorithm KeyedHashAlgorithm HMAC", full: "System.Security.Cryptography.HashAlgorithm", members: hashMembers},
-		kMD5: {
-			names: "MD5 MD5CryptoServiceProvider", full: "System.Security.Cryptography.MD5",
-			members: func() []member { return hashConstructors(kMD5, md5.New) },
-		},
-		kSHA1: {
-			names: "SHA1 SHA1Managed SHA1CryptoServiceProvider", full: "System.Security.Cryptography.SHA1",
-			members: func() []member { return hashConstructors(kSHA1, sha1.New) },
-		},
-		kSHA256: {
-			names: "SHA256 SHA256Managed SHA256CryptoServiceProvider", full: "System.Security.Cryptography.SHA256",
-			members: func() []member { return hashConstructors(kSHA256, sha256.New) },
-		},
-		kSHA384: {
-			names: "SHA384 SHA384Managed SHA384CryptoServiceProvider", full: "System.Security.Cryptography.SHA384",
-			members: func() []member { return hashConstructors(kSHA384, sha512.New384) },
-		},
-		kSHA512: {
-			names: "SHA512 SHA512Managed SHA512CryptoServiceProvider", full: "System.Security.Cryptography.SHA512",
-			members: func() []member { return hashConstructors(kSHA512, sha512.New) },
-		},
-		kHMACMD5: {
-			names: "HMACMD5", full: "System.Security.Cryptography.HMACMD5",
-			members: func() []member { return hmacConstructors(kHMACMD5, md5.New) },
-		},
-		kHMACSHA1: {
-			names: "HMACSHA1", full: "System.Security.Cryptography.HMACSHA1",
-			members: func() []member { return hmacConstructors(kHMACSHA1, sha1.New) },
-		},
-		kHMACSHA256: {
-			names: "HMACSHA256", full: "System.Security.Cryptography.HMACSHA256",
-			members: func() []member { return hmacConstructors(kHMACSHA256, sha256.New) },
-		},
-		kHMACSHA384: {
-			names: "HMACSHA384", full: "System.Security.Cryptography.HMACSHA384",
-			members: func() []member { return hmacConstructors(kHMACSHA384, sha512.New384) },
-		},
-		kHMACSHA512: {
-			names: "HMACSHA512", full: "System.Security.Cryptography.HMACSHA512",
-			members: func() []member { return hmacConstructors(kHMACSHA512, sha512.New) },
-		},
+
+		kMD5:        {names: "MD5 MD5CryptoServiceProvider", full: crypto + "MD5", hash: md5.New},
+		kSHA1:       {names: "SHA1 SHA1Managed SHA1CryptoServiceProvider", full: crypto + "SHA1", hash: sha1.New},
+		kSHA256:     {names: "SHA256 SHA256Managed SHA256CryptoServiceProvider", full: crypto + "SHA256", hash: sha256.New},
+		kSHA384:     {names: "SHA384 SHA384Managed SHA384CryptoServiceProvider", full: crypto + "SHA384", hash: sha512.New384},
+		kSHA512:     {names: "SHA512 SHA512Managed SHA512CryptoServiceProvider", full: crypto + "SHA512", hash: sha512.New},
+		kHMACMD5:    {names: "HMACMD5", full: crypto + "HMACMD5", hash: md5.New},
+		kHMACSHA1:   {names: "HMACSHA1", full: crypto + "HMACSHA1", hash: sha1.New},
+		kHMACSHA256: {names: "HMACSHA256", full: crypto + "HMACSHA256", hash: sha256.New},
+		kHMACSHA384: {names: "HMACSHA384", full: crypto + "HMACSHA384", hash: sha512.New384},
+		kHMACSHA512: {names: "HMACSHA512", full: crypto + "HMACSHA512", hash: sha512.New},
+
 		kContext:      {names: "IContext", full: "context", members: contextMembers},
 		kRequest:      {names: "IRequest", full: "IRequest", members: requestMembers},
 		kResponse:     {names: "IResponse", full: "IResponse", members: responseMembers},

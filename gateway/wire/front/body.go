@@ -41,6 +41,18 @@ func (b *requestBody) Read(p []byte) (int, error) {
 	return b.read(p)
 }
 
+// Buffered returns the number of bytes that can be read without blocking.
+func (b *requestBody) Buffered() int {
+	if !b.mu.TryLock() { // a Read is waiting
+		return 0
+	}
+	defer b.mu.Unlock()
+	if b.detached {
+		return 0
+	}
+	return int(min(int64(len(b.x.conn.in.unread())), b.left.Load()))
+}
+
 // read implements Read. The caller holds mu.
 func (b *requestBody) read(p []byte) (n int, err error) {
 	left, c := b.left.Load(), b.x.conn

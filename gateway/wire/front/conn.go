@@ -52,6 +52,7 @@ type conn struct {
 	opened     time.Time
 	state      atomic.Int32
 	current    atomic.Pointer[exchange] // nil between requests
+	polled     atomic.Bool              // the poller will report when the client hangs up
 
 	header    http.Header // reused for responses until the connection is parked
 	in        *readBuffer // nil while the connection is parked, or its handler has nothing to read
@@ -98,6 +99,9 @@ func (c *conn) start(base context.Context, config *tls.Config) {
 	}
 	c.values, c.remoteAddr = s.config.ConnContext(base, c.nc), c.nc.RemoteAddr().String()
 	c.waitUntil = time.Now().Add(s.config.ReadHeaderTimeout)
+	if closer, ok := c.accepted.(interface{ OnClose(func()) }); ok {
+		closer.OnClose(c.ready)
+	}
 	c.serve()
 }
 

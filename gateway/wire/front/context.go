@@ -5,33 +5,42 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"meridian/internal/await"
 )
 
-// watchDelay is the time from the first call of Done until the connection is watched.
-// Most requests have ended by then.
-const watchDelay = 10 * time.Millisecond
+// watchDelay is the time from a sign of a disconnect until the connection is read. A client that
+// half-closes its connection after its request still gets a prompt response.
+const watchDelay = 25 * time.Millisecond
 
 // requestContext is the context of a request. It is cancelled when the handler returns,
 // the client disconnects or the server is closed.
 //
-// A disconnect can be detected only by a read in the background. That read starts after
-// Done has been called and the request body has been read.
+// Disconnects are detected while something waits for the context, once the request body has been
+// read. The server's poller reports a sign of one, and a read in the background confirms it.
+// Without a poller, that read always happens.
 type requestContext struct {
 	conn      *conn
 	cancelled atomic.Bool
-	waiters   atomic.Pointer[waiters] // nil until Done is called
+	standard  atomic.Pointer[standardContext] // nil until Done is called
 
 	mu          sync.Mutex
-	bodyPending bool // the request body has not been read to its end
+	hooks       *await.Hook
+	awaited     bool     // Done or Notify has been called
+	bodyPending bool     // the request body has not been read to its end
+	watcher     *watcher // nil until there is a sign of a disconnect
 }
 
-// waiters is the part of a requestContext that is needed only if something waits for
-// it.
-type waiters struct {
-	done    func() <-chan struct{}
-	value   func(key any) any // lets package context attach children without a goroutine
-	cancel  context.CancelFunc
-	timer   *time.Timer   // starts watch; nil while the request body is pending
+// standardContext provides the channel of a requestContext, and lets package context attach
+// children without a goroutine.
+type standardContext struct {
+	context.Context //nolint:containedctx // implements the requestContext
+	cancel          context.CancelFunc
+}
+
+// watcher is the state of the read in the background.
+type watcher struct {
+	timer   *time.Timer   // starts watch
 	stopped chan struct{} // closed when watch has returned; nil if it has not started
 	next    [1]byte       // the first byte of the next request, if watch has read it
 	n       int           // number of bytes in next
@@ -45,8 +54,8 @@ func (r *requestContext) Err() error {
 	if !r.cancelled.Load() {
 		return nil
 	}
-	if w := r.waiters.Load(); w != nil {
-		w.cancel() // the channel must be closed before Err reports an error
+	if s := r.standard.Load(); s != nil {
+		s.cancel() // the channel must be closed before Err reports an error
 	}
 	return context.Canceled
 }
@@ -56,34 +65,52 @@ func (r *requestContext) Value(key any) any {
 	if v := r.conn.values.Value(key); v != nil {
 		return v
 	}
-	if w := r.waiters.Load(); w != nil {
-		return w.value(key)
+	if s := r.standard.Load(); s != nil {
+		return s.Value(key)
 	}
 	return nil
 }
 
 // Done implements context.Context.
 func (r *requestContext) Done() <-chan struct{} {
-	if w := r.waiters.Load(); w != nil {
-		return w.done()
+	if s := r.standard.Load(); s != nil {
+		return s.Done()
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.waiters.Load() == nil {
+	if r.standard.Load() == nil {
 		inner, cancel := context.WithCancel(context.Background())
-		r.waiters.Store(&waiters{done: inner.Done, value: inner.Value, cancel: cancel})
+		r.standard.Store(&standardContext{inner, cancel})
 		if r.cancelled.Load() {
 			cancel()
 		}
-		r.scheduleWatch()
+		r.awaited = true
+		r.detectDisconnect()
 	}
-	return r.waiters.Load().done()
+	return r.standard.Load().Done()
+}
+
+// Notify implements await.Notifier.
+func (r *requestContext) Notify(h *await.Hook) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.cancelled.Load() {
+		h.Fire()
+		return
+	}
+	h.Next, r.hooks, r.awaited = r.hooks, h, true
+	r.detectDisconnect()
 }
 
 func (r *requestContext) cancel() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	r.cancelled.Store(true)
-	if w := r.waiters.Load(); w != nil {
-		w.cancel()
+	if s := r.standard.Load(); s != nil {
+		s.cancel() // first, so that a hook's owner finds child contexts cancelled
+	}
+	for ; r.hooks != nil; r.hooks = r.hooks.Next {
+		r.hooks.Fire()
 	}
 }
 
@@ -93,21 +120,35 @@ func (r *requestContext) bodyDone() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.bodyPending = false
-	r.scheduleWatch()
+	r.detectDisconnect()
 }
 
-// scheduleWatch starts the timer for watch if it is needed. The caller holds mu.
-func (r *requestContext) scheduleWatch() {
-	if w := r.waiters.Load(); w != nil && !r.bodyPending && !r.cancelled.Load() {
-		w.timer = time.AfterFunc(watchDelay, r.watch)
+// needsWatcher reports whether a sign of a disconnect would start a watcher. The caller holds mu.
+func (r *requestContext) needsWatcher() bool {
+	return r.awaited && !r.bodyPending && r.watcher == nil && !r.cancelled.Load()
+}
+
+// detectDisconnect makes sure that a disconnect will be noticed, if that is needed. The caller holds mu.
+func (r *requestContext) detectDisconnect() {
+	if r.needsWatcher() && !r.conn.pollForHangUp() {
+		r.watcher = &watcher{timer: time.AfterFunc(watchDelay, r.watch)}
+	}
+}
+
+// hungUp handles a sign of a disconnect.
+func (r *requestContext) hungUp() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.needsWatcher() {
+		r.watcher = &watcher{timer: time.AfterFunc(watchDelay, r.watch)}
 	}
 }
 
 // watch cancels the context if the client disconnects before it sends anything else.
 // A half-close counts as a disconnect, because TCP does not show the difference.
 func (r *requestContext) watch() {
-	w := r.waiters.Load()
 	r.mu.Lock()
+	w := r.watcher
 	if r.cancelled.Load() {
 		r.mu.Unlock()
 		return
@@ -127,21 +168,14 @@ func (r *requestContext) watch() {
 // stopWatching ends the background read, and puts what it has read into the
 // connection's buffer. The context must have been cancelled.
 func (r *requestContext) stopWatching() {
-	w := r.waiters.Load()
-	if w == nil {
-		return
-	}
 	r.mu.Lock()
-	if w.timer != nil {
-		w.timer.Stop()
-	}
-	stopped := w.stopped
+	w := r.watcher
 	r.mu.Unlock()
-	if stopped == nil {
+	if w == nil || w.timer.Stop() || w.stopped == nil { // watch sets stopped only before the cancellation
 		return
 	}
 	_ = r.conn.setReadDeadline(longAgo()) // if the connection is closed, the read has failed already
-	<-stopped
+	<-w.stopped
 	in := r.conn.in
 	in.w += copy(in.space(), w.next[:w.n]) // there is room, because this request's head has been consumed
 }

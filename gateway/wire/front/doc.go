@@ -18,8 +18,8 @@
 //   - The request body can always be read while the response is written.
 //   - A missing Content-Type is not guessed, and Transfer-Encoding is ignored.
 //   - The connection cannot be hijacked. Requests for an upgrade go to net/http.
-//   - A disconnect is detected only after Done has been called on the request's context,
-//     so requests that complete quickly do not pay for a background read.
+//   - A disconnect is detected only while something waits for the request's context, and only if
+//     the client closes the TCP connection. The context is an await.Notifier.
 //   - The request's context has the values of the base context, but is cancelled by
 //     Server.Close rather than with it.
 package front

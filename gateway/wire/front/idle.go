@@ -6,6 +6,8 @@ import (
 	"os"
 	"syscall"
 	"time"
+
+	"meridian/internal/network/epoll"
 )
 
 const (
@@ -93,13 +95,38 @@ func (c *conn) park() bool {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.state.Load() == stateClosed || c.server.poller.WatchOnce(socket, c.id) != nil {
+	if c.state.Load() == stateClosed || c.server.poller.WatchOnce(socket, epoll.Readable, c.id) != nil {
 		return false
 	}
+	c.polled.Store(false)
 	c.server.startPoller()
 	c.releaseBuffer()
 	c.parked = time.AfterFunc(time.Until(c.waitUntil), c.wake)
 	return true
+}
+
+// pollForHangUp arranges for ready to be called when the client closes the connection. It returns
+// false if that is not possible. Only the first request of a busy connection needs a system call.
+func (c *conn) pollForHangUp() bool {
+	if c.polled.Swap(true) {
+		return true
+	}
+	socket, ok := c.accepted.(syscall.Conn)
+	if !ok || c.server.poller == nil || c.server.poller.WatchOnce(socket, epoll.HungUp, c.id) != nil {
+		c.polled.Store(false)
+		return false
+	}
+	c.server.startPoller()
+	return true
+}
+
+// ready handles an event of the poller, or the closing of the socket by this process.
+func (c *conn) ready() {
+	c.polled.Store(false)
+	if x := c.current.Load(); x != nil {
+		x.ctx.hungUp()
+	}
+	c.wake()
 }
 
 // wake resumes the connection if it is parked.

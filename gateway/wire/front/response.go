@@ -55,6 +55,7 @@ type response struct {
 	saidClose    bool // the head contains Connection: close
 	hasTrailers  bool
 	hasDate      bool
+	noLength     bool // the handler has suppressed Content-Length
 	framed       bool // the head is complete
 	chunked      bool
 	fullDuplex   bool
@@ -87,6 +88,7 @@ func (w *response) WriteHeader(status int) {
 	out := w.output()
 	out.b = appendStatusLine(out.b, status)
 	w.length, w.hasDate, w.hasTrailers, w.saidClose, w.trailer = -1, false, false, false, nil
+	w.noLength = false
 	w.appendHeaders(status)
 	if status < 200 && status != http.StatusSwitchingProtocols {
 		out.b = append(out.b, "\r\n"...)
@@ -134,6 +136,7 @@ func (w *response) appendHeaders(status int) {
 func (w *response) inspect(name string, values []string, status int) bool {
 	switch name {
 	case "Content-Length":
+		w.noLength = len(values) == 0
 		return bodyAllowed(status) && w.setLength(values)
 	case "Content-Type":
 		return status != http.StatusNotModified
@@ -185,7 +188,7 @@ func (w *response) endHead(complete bool) {
 func (w *response) appendFraming(complete bool) {
 	switch out := w.out; {
 	case w.length >= 0 || !bodyAllowed(w.status):
-	case complete && !w.hasTrailers && (!w.head || len(out.held) > 0):
+	case complete && !w.noLength && !w.hasTrailers && (!w.head || len(out.held) > 0):
 		w.length = int64(len(out.held))
 		out.b = append(strconv.AppendInt(append(out.b, "Content-Length: "...), w.length, 10), "\r\n"...)
 	case !w.head:

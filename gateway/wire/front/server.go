@@ -26,7 +26,7 @@ type Server struct {
 	http2  *fallback // for HTTP/2 and failed TLS handshakes
 
 	poller *epoll.Poller // nil if connections cannot be parked
-	// startPoller is called when a socket is parked. Until then no goroutine waits in the
+	// startPoller is called when the poller gets a socket. Until then no goroutine waits in the
 	// kernel, which would stop the fake clock of a test.
 	startPoller func()
 
@@ -50,7 +50,8 @@ type Server struct {
 // ErrorLog, a BaseContext and a ConnContext. The connection that ConnContext receives
 // may be wrapped in types with a NetConn method. If TLSConfig is set, connections use
 // TLS. ReadTimeout and WriteTimeout are not supported, and ConnState is called only for
-// HTTP/2 connections and failed handshakes.
+// HTTP/2 connections and failed handshakes. If anything but the Server closes accepted
+// connections, they must have a method OnClose(func()) that reports it.
 func New(config *http.Server) *Server {
 	http1 := &http.Server{
 		Handler: config.Handler, Protocols: new(http.Protocols),
@@ -78,7 +79,7 @@ func (s *Server) Serve(l net.Listener, failed func(error)) {
 	running.Go(func() { s.http1.serve(l.Addr()) })
 	if poller, err := epoll.New(); err == nil {
 		s.poller = poller
-		s.startPoller = sync.OnceFunc(func() { running.Go(func() { poller.Run(s.wake) }) })
+		s.startPoller = sync.OnceFunc(func() { running.Go(func() { poller.Run(s.ready) }) })
 	}
 	for {
 		nc, err := s.accept(l)
@@ -146,13 +147,13 @@ func (s *Server) remove(c *conn) {
 	}
 }
 
-// wake resumes the parked connection with the given ID.
-func (s *Server) wake(id uint64) {
+// ready passes an event of the poller to the connection with the given ID.
+func (s *Server) ready(id uint64) {
 	s.mu.Lock()
 	c := s.conns[id]
 	s.mu.Unlock()
 	if c != nil {
-		c.wake()
+		c.ready()
 	}
 }
 

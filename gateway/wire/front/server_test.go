@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"meridian/internal/await"
 )
 
 // startTLS runs a Server with TLS, and returns a configuration for its clients.
@@ -207,6 +209,37 @@ func TestDisconnectCancelsRequest(t *testing.T) {
 	})
 }
 
+// TestDisconnectAfterEarlierRequests closes a connection that the poller has watched for another request, and
+// then for the next one while it was parked.
+func TestDisconnectAfterEarlierRequests(t *testing.T) {
+	t.Parallel()
+	waiting, ended := make(chan *requestContext), make(chan struct{})
+	handler := func(w http.ResponseWriter, r *http.Request) {
+		var h await.Hook
+		h.Start(r.Context(), func() { close(ended) })
+		if r.URL.Path == "/wait" {
+			waiting <- r.Context().(*requestContext)
+			<-ended
+		}
+		h.Stop()
+		tellServer(w, r)
+	}
+	s, address := start(t, configFor(handler))
+	c := dial(t, address)
+	c.send(get)
+	c.expect("front")
+	eventually(t, "the connection is parked", func() bool { return s.warm.Load() == 0 })
+	c.send("GET /wait HTTP/1.1\r\nHost: x\r\n\r\n")
+	ctx := <-waiting
+	ctx.mu.Lock()
+	if ctx.watcher != nil || ctx.standard.Load() != nil {
+		t.Error("a waiting request has a timer or a channel")
+	}
+	ctx.mu.Unlock()
+	_ = c.Close()
+	<-ended
+}
+
 // TestWatchKeepsNextRequest checks that the byte that the background read takes from a
 // pipelined request is not lost.
 func TestWatchKeepsNextRequest(t *testing.T) {
@@ -226,11 +259,12 @@ func TestWatchKeepsNextRequest(t *testing.T) {
 			c.send("GET /wait HTTP/1.1\r\nHost: x\r\n\r\n" + get[:early])
 			ctx := <-contexts
 			c.send(get[early:])
+			ctx.hungUp()
 			var stopped chan struct{}
 			eventually(t, "the connection is watched", func() bool {
 				ctx.mu.Lock()
 				defer ctx.mu.Unlock()
-				stopped = ctx.waiters.Load().stopped
+				stopped = ctx.watcher.stopped
 				return stopped != nil
 			})
 			<-stopped

@@ -11,7 +11,8 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
-	"time"
+
+	"meridian/gateway/tunnel"
 )
 
 // errBufferedOnly is returned by a read that may use only data that was already
@@ -29,6 +30,27 @@ func (x *exchange) Read(p []byte) (int, error) {
 		x.finish(!closed && errors.Is(err, io.EOF))
 	}
 	return n, err
+}
+
+// Buffered returns a number of bytes of the body that can be read without blocking.
+func (x *exchange) Buffered() int {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.closed || x.err != nil || x.conn.in == nil {
+		return 0
+	}
+	b, left := x.conn.in.unread(), x.left
+	switch {
+	case x.kind == bodyUntilClose:
+		return len(b)
+	case x.kind == bodyChunked && left == 0:
+		var line []byte
+		line, b, _ = bytes.Cut(bytes.TrimPrefix(b, []byte("\r\n")), []byte("\r\n"))
+		if len(b) > 0 {
+			left, _ = chunkSize(line) // the next Read reports the error
+		}
+	}
+	return int(min(int64(len(b)), left))
 }
 
 // beginRead marks a Read as in progress, or returns the error that it must return.
@@ -304,17 +326,13 @@ func (x *exchange) switchProtocols() (*http.Response, error) {
 	if !x.msg.upgrade || x.res.Header["Upgrade"] == nil || !hasToken(x.res.Header["Connection"], "upgrade") {
 		return nil, &ResponseError{"101 Switching Protocols was not requested, or has no Upgrade and Connection headers"}
 	}
-	if x.stopWatching != nil && !x.stopWatching() {
+	if !x.onCancel.Stop() {
 		return nil, context.Cause(x.req.Context())
 	}
 	c := x.conn
 	t := &upgradedConn{Conn: c.nc, c: c, rest: bytes.Clone(c.in.unread())}
 	c.releaseInput()
-	if c.hasDeadline {
-		if err := c.nc.SetReadDeadline(time.Time{}); err != nil {
-			return nil, err
-		}
-	}
+	x.updateDeadline()
 	x.res.Body, x.res.ContentLength = t, 0
 	return &x.res, nil
 }
@@ -328,6 +346,9 @@ func (t *upgradedConn) Read(p []byte) (int, error) {
 	}
 	return t.Conn.Read(p)
 }
+
+// CloseWrite half-closes the connection.
+func (t *upgradedConn) CloseWrite() error { return tunnel.CloseWrite(t.Conn) }
 
 // Close implements io.Closer.
 func (t *upgradedConn) Close() error {

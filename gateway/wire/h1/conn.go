@@ -15,25 +15,24 @@ import (
 
 // conn is a connection to the backend. One exchange uses it at a time.
 type conn struct {
-	nc           net.Conn
-	transport    *Transport
-	in           *buffer         // read buffer; may be nil if nothing is buffered
-	raw          syscall.RawConn // nil if there is no underlying operating system socket
-	layered      bool            // nc wraps the socket, for example with TLS
-	socket       *tlsSocket      // nil unless nc is a TLS connection directly on a TLSSocket
-	probe        [1]byte         // buffer of readWouldBlock
-	state        *tls.ConnectionState
-	reused       bool
-	hasDeadline  bool      // a read deadline may be set
-	fastDeadline time.Time // deadline that setFastDeadline set; zero if another or none is set
-	idleSince    time.Time // when the connection became idle
-	limits       reuseLimits
-	abort        func() // closes nc; safe to call from any goroutine
-	writeRead    writeRead
-	stepFunc     func(fd uintptr) bool // step or stepTLS, bound once to avoid an allocation per request
-	checkFunc    func(fd uintptr)
-	quiet        bool // result of checkFunc
-	once         sync.Once
+	nc        net.Conn
+	transport *Transport
+	in        *buffer          // read buffer; may be nil if nothing is buffered
+	raw       syscall.RawConn  // nil if there is no underlying operating system socket
+	layered   bool             // nc wraps the socket, for example with TLS
+	socket    *rawio.TLSSocket // nil unless nc is a TLS connection on top of one
+	probe     [1]byte          // buffer of readWouldBlock
+	state     *tls.ConnectionState
+	reused    bool
+	deadline  time.Time // read deadline of nc; guarded by the mutex of the exchange
+	idleSince time.Time // when the connection became idle
+	limits    reuseLimits
+	abort     func() // closes nc; safe to call from any goroutine
+	writeRead writeRead
+	stepFunc  func(fd uintptr) bool // step or stepTLS, bound once to avoid an allocation per request
+	checkFunc func(fd uintptr)
+	quiet     bool // result of checkFunc
+	once      sync.Once
 }
 
 // newConn takes ownership of nc.
@@ -41,23 +40,15 @@ func newConn(t *Transport, nc net.Conn) *conn {
 	c := &conn{nc: nc, transport: t, limits: reuseLimits{idleTimeout: max(t.opts.IdleTimeout, 0)}}
 	c.abort = func() { nc.Close() }
 	c.stepFunc = c.step
-	if secure, ok := nc.(*tls.Conn); ok {
-		if c.socket, ok = secure.NetConn().(*tlsSocket); ok {
-			c.stepFunc = c.stepTLS
-		}
+	socket := rawio.Innermost(nc)
+	if c.socket, _ = socket.(*rawio.TLSSocket); c.socket != nil {
+		c.stepFunc = c.stepTLS
 	}
+	_, c.layered = nc.(interface{ NetConn() net.Conn })
 	c.checkFunc = func(fd uintptr) { c.quiet = rawio.Quiet(fd) }
 	if s, ok := nc.(interface{ ConnectionState() tls.ConnectionState }); ok {
 		state := s.ConnectionState()
 		c.state = &state
-	}
-	socket := nc
-	for range 4 {
-		inner, ok := socket.(interface{ NetConn() net.Conn })
-		if !ok {
-			break
-		}
-		socket, c.layered = inner.NetConn(), true
 	}
 	if s, ok := socket.(syscall.Conn); ok {
 		c.raw, _ = s.SyscallConn() // if this fails, reusable falls back to readWouldBlock
@@ -82,37 +73,35 @@ func (c *conn) reusable() bool {
 	return c.raw != nil && !c.layered || c.readWouldBlock()
 }
 
-// mayRenegotiate reports whether a read can include a TLS handshake. A handshake cannot continue after
-// a timeout, so such reads must not fail at the fast deadline.
-func (c *conn) mayRenegotiate() bool { return c.state != nil && c.state.Version < tls.VersionTLS13 }
-
 // handshakeInterrupted reports whether a renegotiation has failed. Every later read repeats its error.
 func (c *conn) handshakeInterrupted() bool {
 	s, ok := c.nc.(interface{ ConnectionState() tls.ConnectionState })
-	return ok && c.mayRenegotiate() && !s.ConnectionState().HandshakeComplete
+	return ok && c.state.Version < tls.VersionTLS13 && !s.ConnectionState().HandshakeComplete
 }
 
-// setFastDeadline makes reads time out after between one and two times fastPathWait.
-// The slack means that most reads can keep the deadline that is already set.
-func (c *conn) setFastDeadline(now time.Time) error {
-	if left := c.fastDeadline.Sub(now); left >= fastPathWait && left <= 2*fastPathWait {
-		return nil
+// deadlineSlack is the divisor of a timeout that gives how much too early its deadline may be.
+const deadlineSlack = 16
+
+// longAgo is a deadline that has passed.
+func longAgo() time.Time { return time.Unix(1, 0) }
+
+// setDeadline makes reads time out at a given time, or up to slack earlier. The slack lets most
+// requests keep the deadline that is already set.
+func (c *conn) setDeadline(at time.Time, slack time.Duration) {
+	if early := at.Sub(c.deadline); early < 0 || early > slack {
+		c.deadline = at
+		_ = c.nc.SetReadDeadline(at) // if the connection is closed, the next read fails
 	}
-	c.hasDeadline, c.fastDeadline = true, now.Add(2*fastPathWait)
-	return c.nc.SetReadDeadline(c.fastDeadline)
 }
 
 // readWouldBlock reports whether nc has nothing to read. Unlike rawio.Quiet, it also
 // detects data that a layer such as TLS has buffered.
 func (c *conn) readWouldBlock() bool {
 	if c.socket != nil {
-		c.socket.paused = true
-		defer func() { c.socket.paused = false }()
+		c.socket.Paused = true
+		defer func() { c.socket.Paused = false }()
 	} else {
-		c.hasDeadline, c.fastDeadline = true, time.Time{}
-		if c.nc.SetReadDeadline(time.Unix(1, 0)) != nil {
-			return false
-		}
+		c.setDeadline(longAgo(), 0)
 	}
 	n, err := c.nc.Read(c.probe[:])
 	return n == 0 && errors.Is(err, os.ErrDeadlineExceeded) && !c.handshakeInterrupted()

@@ -6,7 +6,7 @@
 // package also provides the request parser and header writer for package front.
 //
 // RoundTrip takes an idle connection from the pool or dials a new one, and runs an
-// exchange on it. If the request has no body, or a small one in memory, the calling
+// exchange on it. If the request has no body, or a small one that has arrived, the calling
 // goroutine writes it and reads the response. Other bodies are sent by a separate
 // goroutine, so that the backend can respond before it has read them. The connection
 // returns to the pool once the whole response has been read, provided that no data is

@@ -11,18 +11,9 @@ import (
 	"os"
 	"sync"
 	"time"
-)
 
-const (
-	// fastPathWait is how long an exchange stays on the fast path, at least. Within four
-	// times as long, even if data keeps arriving, it starts watching the request's context, and
-	// sends a head that is still waiting for its body. Responses that arrive sooner need
-	// neither a goroutine nor a context registration.
-	fastPathWait = 10 * time.Millisecond
-
-	// maxNonBlockingWrite is the number of bytes that an empty socket buffer is sure to
-	// accept without blocking.
-	maxNonBlockingWrite = 4 << 10
+	"meridian/internal/await"
+	"meridian/internal/network/rawio"
 )
 
 // exchange is one request and its response on one connection. It also serves as the
@@ -37,13 +28,11 @@ type exchange struct {
 
 	headBytes    int // bytes of heads, or of trailers, read so far
 	gotFirstByte bool
-	bufferedOnly bool        // reads may use only data that was already received
-	closeConn    bool        // the connection cannot be reused
-	startedAt    time.Time   // when the exchange got its connection
-	now          time.Time   // latest clock reading; kept current only on the fast path
-	nothingSent  bool        // no byte of the request was sent
-	watched      bool        // watchContext has been called; written under mu
-	stopWatching func() bool // stops watching the context; nil if it is not watched or cannot be cancelled
+	bufferedOnly bool       // reads may use only data that was already received
+	closeConn    bool       // the connection cannot be reused
+	startedAt    time.Time  // when the exchange got its connection
+	nothingSent  bool       // no byte of the request was sent
+	onCancel     await.Hook // closes the connection when the request's context is cancelled
 
 	sender           *bodySender // nil unless a goroutine is sending the body
 	continueDeadline time.Time   // when to send the body even without 100 Continue
@@ -66,41 +55,25 @@ type exchange struct {
 // monotonic clock, which is enough for timeouts.
 func advance(earlier time.Time) time.Time { return earlier.Add(time.Since(earlier)) }
 
-// watchContext leaves the fast path, and arranges for the connection to be closed when
-// the request's context is cancelled.
-func (x *exchange) watchContext() {
-	x.mu.Lock()
-	x.watched = true
-	x.mu.Unlock()
-	if x.req.Context().Done() != nil {
-		x.stopWatching = context.AfterFunc(x.req.Context(), x.conn.abort)
-	}
-	x.updateDeadline()
-}
-
-// updateDeadline sets the read deadline to the exchange's next timeout. It is used only
-// after watchContext.
+// updateDeadline sets the read deadline to the exchange's next timeout, if it has one.
 func (x *exchange) updateDeadline() {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	var at time.Time
-	switch {
+	switch timeout := x.transport.opts.ResponseHeaderTimeout; {
 	case x.bodyHeld:
-		at = x.continueDeadline
-	case !x.gotResponse && !x.sentAt.IsZero() && x.transport.opts.ResponseHeaderTimeout > 0:
-		at = x.sentAt.Add(x.transport.opts.ResponseHeaderTimeout)
-	case !x.conn.hasDeadline:
-		return
+		x.conn.setDeadline(x.continueDeadline, 0)
+	case !x.gotResponse && !x.sentAt.IsZero() && timeout > 0:
+		x.conn.setDeadline(x.sentAt.Add(timeout), timeout/deadlineSlack)
+	default:
+		x.conn.setDeadline(time.Time{}, 0)
 	}
-	x.conn.hasDeadline, x.conn.fastDeadline = !at.IsZero(), time.Time{}
-	_ = x.conn.nc.SetReadDeadline(at) // if the connection is closed, the next read fails
 }
 
 // markSent records that writing the request has finished.
 func (x *exchange) markSent(at time.Time, err error) {
 	x.mu.Lock()
 	x.sentAt = at
-	rearm := x.watched && !x.gotResponse
+	rearm := x.sender != nil && !x.gotResponse // the reading goroutine is already waiting
 	x.mu.Unlock()
 	if rearm {
 		x.updateDeadline()
@@ -113,15 +86,8 @@ func (x *exchange) markSent(at time.Time, err error) {
 // receive blocks until it has read some data from the connection, or an error occurs.
 func (x *exchange) receive(p []byte) (int, error) {
 	for {
-		if !x.watched {
-			x.now = advance(x.now)
-			fragile := x.conn.mayRenegotiate() && !x.hidesFastDeadline()
-			if fragile || x.now.Sub(x.startedAt) > 2*fastPathWait || x.conn.setFastDeadline(x.now) != nil {
-				x.watchContext()
-				x.sender.flush()
-			}
-		}
-		n, err := x.read(p)
+		x.updateDeadline()
+		n, err := x.conn.nc.Read(p)
 		if n > 0 {
 			x.markFirstByte()
 			return n, nil
@@ -141,17 +107,13 @@ func (x *exchange) receive(p []byte) (int, error) {
 // handleTimeout handles a read that reached its deadline. It returns nil if the read
 // should be retried.
 func (x *exchange) handleTimeout() error {
-	switch {
-	case !x.watched:
-		x.watchContext()
-		x.sender.flush()
-		return nil
-	case x.bodyHeld: // no lock is needed, because only the reading goroutine writes it
+	if x.bodyHeld { // no lock is needed, because only the reading goroutine writes it
 		x.sendHeldBody()
 		return nil
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
+	x.conn.deadline = longAgo() // it may have been early, so the next one must be exact
 	after := x.transport.opts.ResponseHeaderTimeout
 	if x.gotResponse || x.sentAt.IsZero() || after <= 0 || time.Since(x.sentAt) < after {
 		return nil
@@ -198,14 +160,11 @@ func (x *exchange) fill(limit int) error {
 // finish releases the connection. It returns it to the pool if keep is true and the
 // connection can be reused, and closes it otherwise.
 func (x *exchange) finish(keep bool) {
-	if x.stopWatching != nil && !x.stopWatching() {
+	if !x.onCancel.Stop() {
 		keep = false // the context was cancelled, which closes the connection
 	}
 	if keep && !x.closeConn && len(x.conn.input().unread()) == 0 && x.sender.completed() {
-		if x.watched {
-			x.now = time.Now()
-		}
-		x.transport.putIdle(x.conn, x.now, x.trace)
+		x.transport.putIdle(x.conn, advance(x.startedAt), x.trace)
 		return
 	}
 	x.conn.close()
@@ -216,6 +175,7 @@ const maxInformational = 64
 
 // run sends the request and reads the response head.
 func (x *exchange) run() (*http.Response, error) {
+	x.onCancel.Start(x.req.Context(), x.conn.abort)
 	if err := x.start(); err != nil {
 		return nil, err
 	}
@@ -228,9 +188,6 @@ func (x *exchange) run() (*http.Response, error) {
 	bodyUnsent := x.bodyHeld
 	x.bodyHeld = false
 	x.mu.Unlock()
-	if x.watched {
-		x.updateDeadline()
-	}
 	x.closeConn = x.msg.close || bodyUnsent // a backend that is still waiting for the body would mistake the next request for it
 	f, err := framingOf(&h, x.req.Method)
 	if err != nil {
@@ -253,10 +210,15 @@ func (x *exchange) run() (*http.Response, error) {
 
 // start writes as much of the request as is ready.
 func (x *exchange) start() error {
+	// A body that can be read only once must stay unread until there is a connection.
+	if m := x.msg; m.canInline() && int64(rawio.Buffered(m.body)) >= m.length {
+		if err := m.inlineBody(); err != nil {
+			return err
+		}
+	}
 	switch {
 	case x.msg.body != nil && x.msg.expectContinue && x.transport.opts.ExpectContinueTimeout > 0:
 		x.bodyHeld, x.continueDeadline = true, time.Now().Add(x.transport.opts.ExpectContinueTimeout)
-		x.watchContext()
 		if _, err := x.conn.nc.Write(x.msg.out.b); err != nil {
 			return x.cause(fmt.Errorf("sending the request: %w", err))
 		}
@@ -265,9 +227,7 @@ func (x *exchange) start() error {
 	case x.msg.body != nil:
 		x.startSender(true)
 		return nil
-	case x.conn.raw == nil || len(x.msg.out.b) > maxNonBlockingWrite:
-		x.watchContext()
-	case !x.conn.layered, x.conn.socket != nil && x.conn.reused: // a new TLS connection may still have buffered data
+	case x.conn.canWriteAndRead():
 		return x.writeAndRead()
 	}
 	return x.writeRest(0)
@@ -286,7 +246,7 @@ func (x *exchange) writeRest(sent int) error {
 // requestWritten records that the whole request has been written.
 func (x *exchange) requestWritten() {
 	x.headWritten()
-	x.markSent(x.now, nil)
+	x.markSent(x.startedAt, nil)
 }
 
 // writeFailed records that writing the request failed after sent bytes, and returns the
@@ -294,7 +254,7 @@ func (x *exchange) requestWritten() {
 func (x *exchange) writeFailed(sent int, err error) error {
 	err = x.cause(fmt.Errorf("sending the request: %w", err))
 	x.nothingSent = sent == 0
-	x.markSent(x.now, err)
+	x.markSent(x.startedAt, err)
 	return err
 }
 
@@ -309,7 +269,6 @@ func (x *exchange) sendHeldBody() {
 	x.mu.Lock()
 	x.bodyHeld = false
 	x.mu.Unlock()
-	x.updateDeadline()
 	x.startSender(false)
 }
 

@@ -42,10 +42,9 @@ func (t *Transport) newMessage(r *http.Request) (*message, error) {
 	m.upgrade = m.body == nil && r.Header["Upgrade"] != nil && hasToken(r.Header["Connection"], "upgrade")
 	m.out = t.buffers.get()
 	b, err := m.appendHead(m.out.b[:0], r, t.opts.Proxy)
-	if err == nil {
-		b, err = m.inlineBody(b, r)
+	if m.out.b = b; err == nil && r.GetBody != nil && m.canInline() {
+		err = m.inlineBody()
 	}
-	m.out.b = b
 	if err != nil {
 		t.buffers.put(m.out)
 		return nil, err
@@ -72,25 +71,28 @@ func (m *message) chooseFraming(r *http.Request) error {
 	return nil
 }
 
-// inlineBody appends the body to the head in b, if it is small and in memory.
-func (m *message) inlineBody(b []byte, r *http.Request) ([]byte, error) {
-	if m.body == nil || r.GetBody == nil || m.expectContinue || m.length < 0 || m.length > maxInlineBody {
-		return b, nil
+// canInline reports whether the body may be sent in the same write as the head, if it is in memory.
+func (m *message) canInline() bool {
+	return m.body != nil && !m.expectContinue && m.length >= 0 && m.length <= maxInlineBody
+}
+
+// inlineBody appends the body to the head.
+func (m *message) inlineBody() error {
+	start := len(m.out.b)
+	m.out.b = slices.Grow(m.out.b, int(m.length))[:start+int(m.length)]
+	_, err := io.ReadFull(m.body, m.out.b[start:])
+	if err == nil {
+		err = expectEOF(m.body)
 	}
-	start := len(b)
-	b = slices.Grow(b, int(m.length))[:start+int(m.length)]
-	if _, err := io.ReadFull(m.body, b[start:]); err != nil {
-		return b, &BodyError{Err: fmt.Errorf("expected %d bytes: %w", m.length, err)}
+	if err != nil {
+		return &BodyError{Err: fmt.Errorf("expected %d bytes: %w", m.length, err)}
 	}
-	if err := expectEOF(m.body); err != nil {
-		return b, &BodyError{Err: fmt.Errorf("expected %d bytes: %w", m.length, err)}
-	}
-	err := m.body.Close()
+	err = m.body.Close()
 	m.body = nil
 	if err != nil {
-		return b, &BodyError{Err: err}
+		return &BodyError{Err: err}
 	}
-	return b, nil
+	return nil
 }
 
 // errBodyTooLong means that a body continues after its declared length.

@@ -13,6 +13,7 @@ import (
 const (
 	bodyBufferSize  = 32 << 10
 	chunkHeaderSize = 10                    // space reserved before a chunk for its size line, "7fffffff\r\n"
+	headDelay       = 10 * time.Millisecond // how long a head waits for the first bytes of its body
 	sendGrace       = 50 * time.Millisecond // how long a bodySender may take to finish after the response has ended
 )
 
@@ -43,6 +44,9 @@ func (x *exchange) startSender(head bool) {
 func (s *bodySender) run() {
 	x := s.x
 	defer close(s.done)
+	if s.head != nil {
+		defer time.AfterFunc(headDelay, s.flush).Stop()
+	}
 	err := s.copy()
 	if closing := s.msg.body.Close(); err == nil && closing != nil {
 		err = &BodyError{Err: closing}
@@ -164,9 +168,6 @@ func (s *bodySender) takeHead() []byte {
 
 // flush sends the head if it is still waiting for the body.
 func (s *bodySender) flush() {
-	if s == nil {
-		return
-	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.head == nil {

@@ -14,11 +14,12 @@ import (
 	"time"
 
 	"meridian/gateway/wire/h1"
+	"meridian/internal/network/rawio"
 	"meridian/internal/testing/longtest"
 )
 
-// beyondFastPath is longer than an exchange can stay on the fast path.
-const beyondFastPath = 60 * time.Millisecond
+// partDelay is the pause between the parts of a response.
+const partDelay = 60 * time.Millisecond
 
 // tlsBackend is a server that a Transport reaches over a TLSSocket.
 type tlsBackend struct {
@@ -62,7 +63,7 @@ func startTLSBackend(t *testing.T, version uint16, o h1.Options, script func(net
 		if err != nil {
 			return nil, err
 		}
-		secure := tls.Client(h1.TLSSocket(c), config)
+		secure := tls.Client(rawio.ForTLS(c), config)
 		return secure, secure.HandshakeContext(ctx)
 	}
 	b.Transport = h1.New(o)
@@ -76,7 +77,7 @@ func inParts(parts ...string) func(net.Conn) {
 	return func(c net.Conn) {
 		for _, part := range parts {
 			io.WriteString(c, part)
-			<-time.After(beyondFastPath)
+			<-time.After(partDelay)
 		}
 	}
 }

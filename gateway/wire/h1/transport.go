@@ -109,8 +109,7 @@ func (t *Transport) attempt(r *http.Request, m *message, c *conn, at time.Time, 
 	if x.conn != nil {
 		x = new(exchange)
 	}
-	x.req, x.transport, x.conn, x.msg, x.now, x.trace = r, t, c, m, at, trace
-	x.startedAt = at
+	x.req, x.transport, x.conn, x.msg, x.startedAt, x.trace = r, t, c, m, at, trace
 	if trace != nil && trace.GotConn != nil {
 		info := httptrace.GotConnInfo{Conn: c.nc, Reused: c.reused, WasIdle: c.reused}
 		if c.reused {
@@ -196,7 +195,8 @@ func (t *Transport) CloseIdleConnections() {
 // Options configures a Transport. For numbers, zero selects the default, and a negative
 // value disables the feature.
 type Options struct {
-	Dial func(ctx context.Context) (net.Conn, error) // opens a connection to the address, with TLS if needed
+	// Dial opens a connection to the address, with TLS if needed. See also rawio.ForTLS.
+	Dial func(ctx context.Context) (net.Conn, error)
 
 	Proxy *url.URL // if set, Dial connects to this forward proxy, and requests are sent to it in absolute form
 

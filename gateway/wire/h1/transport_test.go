@@ -273,7 +273,7 @@ func TestAllocations(t *testing.T) {
 		}
 		res.Body.Close()
 	})
-	if got > 15 { // a slow machine adds the watch of a context
+	if got > 15 {
 		t.Errorf("got %v allocations for a round trip, want at most 15", got)
 	}
 }
@@ -319,8 +319,7 @@ func TestSteadyResponseIsInterrupted(t *testing.T) {
 	}
 }
 
-// layeredPipe is an in-memory connection that appears to run over a socket, because
-// only such connections use the fast path.
+// layeredPipe is an in-memory connection that appears to run over a socket.
 type layeredPipe struct {
 	net.Conn
 	socket net.Conn

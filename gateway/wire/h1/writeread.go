@@ -64,23 +64,26 @@ func (t *writeRead) result(err error) error {
 	return nil
 }
 
-// writeAndRead writes an in-memory request and waits for the start of the response, for
-// about fastPathWait.
+// canWriteAndRead reports whether a response can come only from the socket. A new TLS connection may
+// still have buffered data.
+func (c *conn) canWriteAndRead() bool {
+	return c.raw != nil && (!c.layered || c.socket != nil && c.reused)
+}
+
+// writeAndRead writes an in-memory request and waits for the start of the response.
 func (x *exchange) writeAndRead() error {
 	c := x.conn
 	t := &c.writeRead
 	*t = writeRead{out: x.msg.out.b}
-	err := c.setFastDeadline(x.now)
-	if err == nil {
-		err = t.result(c.raw.Read(c.stepFunc))
-	}
+	x.sentAt = x.startedAt // no lock is needed, because there is no bodySender
+	x.updateDeadline()
+	err := t.result(c.raw.Read(c.stepFunc))
 	t.out = nil
 	timedOut := errors.Is(err, os.ErrDeadlineExceeded)
 	switch {
 	case t.sent == len(x.msg.out.b):
 		x.requestWritten()
 	case err == nil || t.sent == 0 && timedOut: // the socket accepted only part of the request, or the deadline passed before the write
-		x.watchContext()
 		return x.writeRest(t.sent)
 	default:
 		return x.writeFailed(t.sent, err)

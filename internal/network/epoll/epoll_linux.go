@@ -27,14 +27,22 @@ func New() (*Poller, error) {
 	return p, err
 }
 
-// WatchOnce makes Run report id once, when the socket has data to read or has been
-// closed by its peer.
-func (p *Poller) WatchOnce(socket syscall.Conn, id uint64) error {
+// Event is a condition of a socket.
+type Event uint32
+
+// The events that a Poller can wait for. Each includes the failure of the connection.
+const (
+	Readable Event = unix.EPOLLIN    // the socket has data to read, or has been closed by its peer
+	HungUp   Event = unix.EPOLLRDHUP // the peer has closed at least its sending side
+)
+
+// WatchOnce makes Run report id once, when the event occurs. It replaces an earlier call for the socket.
+func (p *Poller) WatchOnce(socket syscall.Conn, e Event, id uint64) error {
 	raw, err := socket.SyscallConn()
 	if err != nil {
 		return err
 	}
-	event := unix.EpollEvent{Events: unix.EPOLLIN | unix.EPOLLONESHOT, Fd: int32(id), Pad: int32(id >> 32)}
+	event := unix.EpollEvent{Events: uint32(e) | unix.EPOLLONESHOT, Fd: int32(id), Pad: int32(id >> 32)}
 	var socketErr, ctlErr error
 	err = p.raw.Control(func(epoll uintptr) {
 		socketErr = raw.Control(func(fd uintptr) {
@@ -46,7 +54,7 @@ func (p *Poller) WatchOnce(socket syscall.Conn, id uint64) error {
 	return errors.Join(err, socketErr, ctlErr)
 }
 
-// Run calls ready with the ID of each socket that becomes readable, until Close is
+// Run calls ready with the ID of each socket whose event has occurred, until Close is
 // called. ready must not block.
 func (p *Poller) Run(ready func(id uint64)) {
 	events := make([]unix.EpollEvent, 128)

@@ -27,6 +27,8 @@ type Message struct {
 	// Confidential keeps the response body out of errors, because the server may echo a secret URL
 	// or message.
 	Confidential bool
+	// Idempotent also sends the ID as the header Idempotency-Key.
+	Idempotent bool
 }
 
 // Post sends a message once and returns the start of the response body. Any 2xx status
@@ -68,6 +70,9 @@ func (m *Message) request(ctx context.Context, now time.Time) (*http.Request, er
 	r.Header.Set("User-Agent", "meridian")
 	r.Header.Set("Webhook-Id", id)
 	r.Header.Set("Webhook-Timestamp", at)
+	if m.Idempotent {
+		r.Header.Set("Idempotency-Key", id)
+	}
 	if signed := signatures(m.Keys, id+"."+at+"."+string(m.Body)); signed != "" {
 		r.Header.Set("Webhook-Signature", signed)
 	}

@@ -7,5 +7,7 @@
 // about as much as parsing the request. Calls on a non-blocking socket never block, so the
 // notifications are unnecessary.
 //
+// Innermost and Buffered look through the wrappers of connections and bodies.
+//
 // With the race detector, ordinary system calls are used.
 package rawio

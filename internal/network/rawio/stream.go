@@ -90,3 +90,12 @@ func (s *stream) describe(op string, pollErr, callErr error) error {
 	}
 	return &net.OpError{Op: op, Net: "tcp", Source: s.conn.LocalAddr(), Addr: s.conn.RemoteAddr(), Err: cause}
 }
+
+// Buffered returns a number of bytes that r can return without blocking. That is 0 unless r has
+// a Buffered method, which may underestimate.
+func Buffered(r io.Reader) int {
+	if b, ok := r.(interface{ Buffered() int }); ok {
+		return b.Buffered()
+	}
+	return 0
+}

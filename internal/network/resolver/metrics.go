@@ -1,29 +1,28 @@
 package resolver
 
 import (
-	"errors"
-
 	"github.com/prometheus/client_golang/prometheus"
+
+	"meridian/internal/scrape"
 )
 
 // registerMetrics creates the metrics of r, and registers them unless registerer is nil.
 func (r *Resolver) registerMetrics(registerer prometheus.Registerer) error {
-	r.replies = prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "meridian_resolver_replies_total",
-		Help: "Queries to recursive servers, by outcome.",
-	}, []string{"result"})
-	if registerer == nil {
-		return nil
+	c := &scrape.Collector{}
+	r.replies = c.CounterVec("meridian_resolver_replies_total", "Queries to recursive servers, by outcome.", "result")
+	names := c.Gauge("meridian_resolver_names", "Names in the cache.")
+	staleNames := c.Gauge("meridian_resolver_stale_names", "Watched names whose addresses are stale or missing.")
+	c.Read = func(out chan<- prometheus.Metric) {
+		all, stale := r.Status(), 0.0
+		for _, status := range all {
+			if status.Watched && (status.Answer.Stale || len(status.Answer.Addrs) == 0) {
+				stale++
+			}
+		}
+		out <- names(float64(len(all)))
+		out <- staleNames(stale)
 	}
-	names := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "meridian_resolver_names",
-		Help: "Names in the cache.",
-	}, func() float64 { return float64(len(r.Status())) })
-	stale := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "meridian_resolver_stale_names",
-		Help: "Watched names whose addresses are stale or missing.",
-	}, func() float64 { return float64(r.staleNames()) })
-	return errors.Join(registerer.Register(r.replies), registerer.Register(names), registerer.Register(stale))
+	return c.Register(registerer)
 }
 
 // countReply records the outcome of one query. Kind 0 means success.
@@ -33,14 +32,4 @@ func (r *Resolver) countReply(kind Kind) {
 		result = kind.String()
 	}
 	r.replies.WithLabelValues(result).Inc()
-}
-
-func (r *Resolver) staleNames() int {
-	count := 0
-	for _, status := range r.Status() {
-		if status.Watched && (status.Answer.Stale || len(status.Answer.Addrs) == 0) {
-			count++
-		}
-	}
-	return count
 }

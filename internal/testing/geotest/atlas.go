@@ -15,15 +15,14 @@ import (
 // Atlas locates clients in a few networks.
 type Atlas struct{}
 
-// knownNetworks lists the only networks that have a location, sorted by address.
-func knownNetworks() []struct {
+type knownNetwork struct {
 	prefix string
 	code   routing.GeoCode
-} {
-	return []struct {
-		prefix string
-		code   routing.GeoCode
-	}{
+}
+
+// knownNetworks lists the only networks that have a location, sorted by address.
+func knownNetworks() []knownNetwork {
+	return []knownNetwork{
 		{"8.8.8.0/24", "US"}, {"133.0.0.0/8", "JP"}, {"194.25.0.0/16", "DE"}, {"2003::/19", "DE"},
 	}
 }

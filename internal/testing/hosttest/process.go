@@ -8,6 +8,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"meridian/internal/await"
 )
 
 // Process is a background command that is killed when the test ends.
@@ -78,14 +80,7 @@ func Tail(text string) string {
 }
 
 // Alive reports whether the process is still running.
-func (p *Process) Alive() bool {
-	select {
-	case <-p.Ended:
-		return false
-	default:
-		return true
-	}
-}
+func (p *Process) Alive() bool { return !await.Closed(p.Ended) }
 
 func (p *Process) Signal(t *testing.T, s syscall.Signal) {
 	t.Helper()

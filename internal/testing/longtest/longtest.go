@@ -1,6 +1,11 @@
 package longtest
 
-import "testing"
+import (
+	"hash/crc32"
+	"os"
+	"strconv"
+	"testing"
+)
 
 // Mark skips the test if -short is given. It is for CPU-bound tests that add no concurrency coverage,
 // because the race detector makes them ten to twenty times slower.
@@ -17,6 +22,17 @@ func MarkUnlessRace(t *testing.T) {
 	t.Helper()
 	if !raceEnabled {
 		Mark(t)
+	}
+}
+
+// SampleUnderRace is like MarkUnlessRace, for simulations that take minutes under the race detector. If the
+// variable SAMPLE has a number, as in CI, only the fifth of them that it selects run there.
+func SampleUnderRace(t *testing.T) {
+	t.Helper()
+	MarkUnlessRace(t)
+	sample, err := strconv.ParseUint(os.Getenv("SAMPLE"), 10, 32)
+	if raceEnabled && err == nil && uint64(crc32.ChecksumIEEE([]byte(t.Name())))%5 != sample%5 {
+		t.Skip("skipping a simulation that is not in the sample")
 	}
 }
 

@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"meridian/internal/await"
 )
 
 // conn is one end of a stream.
@@ -145,13 +147,6 @@ func newPipe(from, to *Host, f flow) *pipe {
 	return &pipe{from: from, to: to, flow: f, readable: make(chan struct{}, 1), writable: make(chan struct{}, 1)}
 }
 
-func wake(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
-
 // send sends as much of b as the window allows.
 func (p *pipe) send(b []byte, end bool) (n int, err error) {
 	delay, _ := p.from.net.segment(p.from, p.to)
@@ -205,7 +200,7 @@ func (p *pipe) arrive() {
 	if len(p.inFlight) > 0 {
 		p.scheduleDelivery(time.Until(p.inFlight[0].due))
 	}
-	wake(p.readable)
+	await.Signal(p.readable)
 }
 
 // retry schedules another attempt, and fails the stream after tcpTimeout.
@@ -246,8 +241,8 @@ func (p *pipe) fail(err error) {
 		p.err = err
 	}
 	p.inFlight, p.used = nil, 0
-	wake(p.readable)
-	wake(p.writable)
+	await.Signal(p.readable)
+	await.Signal(p.writable)
 }
 
 // take reads data that has arrived; n is 0 and err nil if there is none yet.
@@ -258,7 +253,7 @@ func (p *pipe) take(b []byte) (n int, err error) {
 		n = copy(b, p.arrived)
 		p.arrived = p.arrived[n:]
 		p.used -= n
-		wake(p.writable)
+		await.Signal(p.writable)
 		return n, nil
 	}
 	if p.end {

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"meridian/internal/await"
 )
 
 // socketBuffer is how many packets may wait to be read; further ones are lost.
@@ -36,10 +38,8 @@ func newPacketConn(h *Host, port int) *packetConn {
 }
 
 func (p *packetConn) ReadFrom(b []byte) (int, net.Addr, error) {
-	select {
-	case <-p.done:
+	if await.Closed(p.done) {
 		return 0, nil, p.failed("read", net.ErrClosed)
-	default:
 	}
 	select {
 	case in := <-p.in:
@@ -53,10 +53,8 @@ func (p *packetConn) ReadFrom(b []byte) (int, net.Addr, error) {
 
 // WriteTo sends a packet. It returns no error if the packet is lost.
 func (p *packetConn) WriteTo(b []byte, to net.Addr) (int, error) {
-	select {
-	case <-p.done:
+	if await.Closed(p.done) {
 		return 0, p.failed("write", net.ErrClosed)
-	default:
 	}
 	addr, ok := to.(*net.UDPAddr)
 	if !ok {

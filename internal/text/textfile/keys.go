@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/base64"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -57,4 +58,18 @@ func ParseKey(text string, lengths ...int) []byte {
 		}
 	}
 	return nil
+}
+
+// ParseSigningKeys parses the keys that sign webhook messages, which are separated by spaces.
+func ParseSigningKeys(text string) ([][]byte, error) {
+	var out [][]byte
+	for word := range strings.FieldsSeq(text) {
+		key := ParseKey(word, 24, 32, 48, 64)
+		if key == nil {
+			return nil, errors.New("the secret is not a valid signing key; it must be 24, 32, 48 or 64 bytes, " +
+				"encoded as base64 or hexadecimal")
+		}
+		out = append(out, key)
+	}
+	return out, nil
 }

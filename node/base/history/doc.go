@@ -6,8 +6,8 @@
 //
 // History is too large for package replica, which keeps its tables in memory, and it may be lost
 // without harm: nothing that serves traffic waits for it or reads it. Each stream has a share of
-// the size limit, so a busy one cannot displace the others. The audit stream has limits of its own,
-// and the response to a change waits briefly until another node has its record (deliver.go).
+// the size limit, so a busy one cannot displace the others. The audit and drill streams have limits of
+// their own. The response to a change waits briefly until another node has its audit record (deliver.go).
 //
-// Packages audit, timeline, incident and replay define the records, and answer questions from them.
+// Packages audit, timeline, incident, replay and drillrunner define the records, and answer questions from them.
 package history

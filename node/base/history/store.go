@@ -29,6 +29,7 @@ const (
 	Traffic        Stream = "traffic"         // request and answer counts for short intervals
 	TrafficSummary Stream = "traffic-summary" // the same for long intervals, which fit in less space
 	Audit          Stream = "audit"           // copies of the audit logs
+	Drills         Stream = "drills"          // the stored reports of drills
 )
 
 // streamLimits holds a stream's limits.
@@ -41,6 +42,9 @@ type streamLimits struct {
 // minAuditRetention is how long the Audit stream keeps its records at least, if they fit.
 const minAuditRetention = 400 * 24 * time.Hour
 
+// The Drills stream has room for several versions of each report that a node keeps, however old it is.
+const drillBytes, drillRetention = 64 << 20, 20 * 365 * 24 * time.Hour
+
 func streams(o Options) map[Stream]streamLimits {
 	share := func(percent int64, queue int) streamLimits {
 		return streamLimits{o.MaxBytes * percent / 100, o.Retention, queue}
@@ -48,7 +52,8 @@ func streams(o Options) map[Stream]streamLimits {
 	return map[Stream]streamLimits{
 		Events: share(20, 20_000), Routing: share(20, 256), Latency: share(15, 4),
 		Traffic: share(20, 16), TrafficSummary: share(25, 16),
-		Audit: {o.AuditBytes, max(o.Retention, minAuditRetention), 10_000},
+		Audit:  {o.AuditBytes, max(o.Retention, minAuditRetention), 10_000},
+		Drills: {drillBytes, drillRetention, 256},
 	}
 }
 

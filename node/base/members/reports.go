@@ -5,8 +5,10 @@ import (
 	"time"
 
 	"meridian/cluster"
+	"meridian/cluster/intent"
 	"meridian/node/base/members/nodereport"
 	"meridian/node/base/replica"
+	"meridian/routing"
 )
 
 // ContactTime is the maximum age of a node's last report for the node to count as in
@@ -36,6 +38,11 @@ func InContact(v View, now time.Time) iter.Seq2[Registration, Report] {
 			}
 		}
 	}
+}
+
+// IsGatewayIn returns a function that reports whether a node is a gateway of a location.
+func IsGatewayIn(at routing.LocationName) func(Registration) bool {
+	return func(r Registration) bool { return r.Place == at && r.Has(intent.RoleGateway) }
 }
 
 // Reports returns the last report of every node.

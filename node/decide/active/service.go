@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"meridian/admin/api"
 	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/gateway"
@@ -50,6 +51,7 @@ type Options struct {
 	Recheck func(map[routing.ProfileName]routing.LocationName)
 	Prober  func() *healthprobe.Monitor // may return nil
 	Event   func(kind, subject, format string, args ...any)
+	Record  func(api.Event) // for the commands that this node accepts
 	Group   *lifecycle.Group
 	State   *statefile.Dir
 	Logger  *slog.Logger
@@ -149,7 +151,7 @@ func (s *Service) sleep(ctx context.Context, inUse bool) {
 // Of implements gateway.Options.ActivityOf.
 func (s *Service) Of(host string) gateway.Activity {
 	if l := s.opts.Live(); l != nil {
-		if id, single := l.SingleActiveProfile(host); single && !l.DirectHost(host, routing.LocationName(s.opts.Self.Location)) {
+		if id, single := l.SingleActiveProfile(host); single && !l.IsDirect(host) {
 			return s.gate(l.Service.Plan.Profiles[id].Name)
 		}
 	}

@@ -1,6 +1,7 @@
 package active
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -12,7 +13,9 @@ import (
 	"meridian/configs"
 	"meridian/healthprobe"
 	"meridian/internal/backoff"
+	"meridian/internal/catalogue"
 	"meridian/node/state/election"
+	"meridian/node/state/journal"
 	"meridian/node/state/snapshot"
 	"meridian/routing"
 )
@@ -30,6 +33,7 @@ type command struct {
 	profile  routing.ProfileName
 	location routing.LocationName
 	timeout  time.Duration
+	event    api.Event // recorded once the command is committed
 }
 
 func (s *Service) newCommand(action, profile, location string, t api.ChangeOptions) (*command, error) {
@@ -46,7 +50,22 @@ func (s *Service) newCommand(action, profile, location string, t api.ChangeOptio
 		Kind: "cluster", Object: subjectOf(c.profile), Property: action, Value: location,
 		At: time.Now(), By: t.By, Reason: t.Reason, Node: s.opts.Self.Name, Wait: t.Wait, DryRun: t.DryRun,
 	}
+	if a := l.Active[c.profile]; t.DryRun {
+		c.State = api.StateOf(a.Location, a.Switching, a.Deposed.Has(c.location))
+		c.Findings = []api.Finding{{
+			Rule: api.FindingCurrentState, Severity: catalogue.Info,
+			Text: fmt.Sprintf("the active location of %s is %s", c.profile, cmp.Or(a.Location, "unknown")),
+		}}
+	}
 	return c, c.refusal(api.Invalid, l.CheckCandidate(id, c.location))
+}
+
+// describe sets the event of the command.
+func (c *command) describe(kind, format string, args ...any) {
+	c.event = api.Event{
+		At: c.At, Kind: kind, Subject: c.Object, By: c.By, Reason: c.Reason,
+		Text: fmt.Sprintf(format, args...) + journal.Attribution(c.By, c.Reason),
+	}
 }
 
 func (c *command) refusal(kind api.Kind, err error) error {
@@ -73,6 +92,9 @@ func (s *Service) run(ctx context.Context, c *command, change edit, done func() 
 		// A proposal that cannot be saved would otherwise take effect whenever the disks work again.
 		if err = s.commit(ctx, c.profile, unchanged); err == nil {
 			err = s.commit(ctx, c.profile, change)
+		}
+		if err == nil {
+			s.opts.Record(c.event)
 		}
 	}
 	if c.Reached = true; err != nil || c.DryRun || c.Wait == api.WaitNone {
@@ -130,6 +152,7 @@ func (s *Service) Switchover(ctx context.Context, profile, to string, pause bool
 	if err != nil {
 		return api.Change{}, err
 	}
+	c.describe(catalogue.Switchover, "%s is %s to %s", c.profile, switchoverAction(pause), to)
 	l := s.opts.Live()
 	if id, known := l.Structure.ProfileID(c.profile); known && l.Active[c.profile].Location != c.location &&
 		l.AssessFor(id, c.location).Application.Down() {
@@ -159,6 +182,13 @@ func (s *Service) Switchover(ctx context.Context, profile, to string, pause bool
 		c.Notes = append(c.Notes, describeSwitchover(c.profile, &r, serves, l.FollowsPrimary(c.profile)))
 	}
 	return c.Change, err
+}
+
+func switchoverAction(pause bool) string {
+	if pause {
+		return "paused for a switchover"
+	}
+	return "switched over"
 }
 
 // describeSwitchover says which location is active, and what an operator must do next.
@@ -193,6 +223,7 @@ func (s *Service) Release(ctx context.Context, profile, location string, t api.C
 	if err != nil {
 		return api.Change{}, err
 	}
+	c.describe(catalogue.LocationReleased, "%s is released as a standby of %s", location, c.profile)
 	err = s.run(ctx, c, func(e *election.Election) (election.Record, error) {
 		return e.Release(c.profile, c.location)
 	}, func() bool { return !s.opts.Live().Active[c.profile].Deposed.Has(c.location) })

@@ -9,13 +9,12 @@ import (
 	"time"
 
 	"meridian/admin/api"
-	"meridian/internal/await"
 	"meridian/internal/drill"
 	"meridian/node/base/members"
 )
 
 // record is a stored report together with its drill, so that a node that took no part
-// in the drill can list it. It has the same form on disk and between nodes.
+// in the drill can list it. It has the same form in its file and in the history.
 type record struct {
 	Drill   storedDrill     `json:"drill"`
 	Summary summary         `json:"summary"`
@@ -32,6 +31,7 @@ func decodeRecord(data []byte) (rec record, report *drill.Report, err error) {
 	if err := json.Unmarshal(data, &rec); err != nil {
 		return rec, nil, fmt.Errorf("reading stored drill report: %w", err)
 	}
+	rec.Drill.Summary = nil // rec.Summary describes the report
 	if rec.Drill.Ended.IsZero() {
 		return rec, nil, errors.New("reading stored drill report: the drill has no end time")
 	}
@@ -90,7 +90,7 @@ func (d *Runner) rebuildState(r *drillRun, peers []members.Registration, now tim
 // each waits for the longer-running ones, whose reports usually make that unnecessary.
 func (d *Runner) maintainReports(ctx context.Context) {
 	peers := d.opts.Peers.Reachable()
-	d.fetchPeriodically(ctx, peers)
+	d.exchangeReports(ctx, false)
 	builders := d.opts.Owners.Candidates(members.WholeCluster, func(members.Registration, members.Report) bool {
 		return true
 	})
@@ -120,62 +120,34 @@ func (d *Runner) maintainReports(ctx context.Context) {
 // refresh brings the stored report of an ended drill up to date: from other nodes if
 // they have a better version, otherwise from the logs.
 func (d *Runner) refresh(ctx context.Context, r *drillRun) {
-	if !d.beginRefresh(ctx, r) {
+	select {
+	case r.refreshing <- struct{}{}:
+		defer func() { <-r.refreshing }()
+	case <-ctx.Done(): // another refresh is waiting for an unresponsive node
 		return
 	}
-	defer d.endRefresh(r)
+	d.exchangeReports(ctx, true)
 	peers := d.opts.Peers.Reachable()
-	d.fetch(ctx, peers)
 	d.mu.Lock()
 	_, _, improvable := d.rebuildState(r, peers, time.Now())
 	d.mu.Unlock()
 	if !improvable {
 		return
 	}
-	t := d.collect(ctx, r)
+	data, err := d.recordOf(ctx, r, d.collect(ctx, r))
 	if ctx.Err() != nil { // logs may be missing only because the node is stopping
 		return
 	}
-	data, err := d.recordOf(r, t)
-	kept := false
 	if err == nil {
-		kept, err = d.storeIfBetter(data)
+		err = d.storeIfBetter(data, false)
 	}
 	d.opts.State.LogSaveError("drill report", err)
-	if kept {
-		d.offer(ctx, peers, data)
-	}
-}
-
-// beginRefresh waits until no other refresh of the drill is running. It returns false if
-// ctx ends first, which happens when that refresh is waiting for an unresponsive node.
-func (d *Runner) beginRefresh(ctx context.Context, r *drillRun) bool {
-	for {
-		d.mu.Lock()
-		other := r.refreshing
-		if other == nil {
-			r.refreshing = make(chan struct{})
-		}
-		d.mu.Unlock()
-		if other == nil {
-			return true
-		}
-		if await.Done(ctx, other) != nil {
-			return false
-		}
-	}
-}
-
-func (d *Runner) endRefresh(r *drillRun) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	close(r.refreshing)
-	r.refreshing = nil
+	d.shareReports()
 }
 
 // recordOf builds and encodes the record of a drill.
-func (d *Runner) recordOf(r *drillRun, t *drill.Timeline) ([]byte, error) {
-	report := drill.NewReport(t)
+func (d *Runner) recordOf(ctx context.Context, r *drillRun, t *drill.Timeline) ([]byte, error) {
+	report := d.buildReport(ctx, r, t)
 	encoded, err := report.Encode()
 	if err != nil {
 		return nil, err
@@ -190,57 +162,52 @@ func (d *Runner) recordOf(r *drillRun, t *drill.Timeline) ([]byte, error) {
 	return json.Marshal(record{Drill: stored, Summary: summarize(report, encoded, t.Tail(), time.Now()), Report: encoded})
 }
 
-// storeIfBetter stores a record if it is better than the one this node has.
-func (d *Runner) storeIfBetter(data []byte) (kept bool, err error) {
+// storeIfBetter stores a record if it is better than the one this node has. shared is true if it is in the history.
+func (d *Runner) storeIfBetter(data []byte, shared bool) error {
 	rec, report, err := decodeRecord(data)
 	if err != nil {
-		return false, err
+		return err
 	}
-	id := report.Spec.ID
 	d.saving.Lock()
 	defer d.saving.Unlock()
-	d.mu.Lock()
-	wanted := d.wants(indexEntry{ID: id, Began: rec.Drill.Began, Summary: rec.Summary})
-	if wanted {
-		d.adopt(report.Spec, &rec).unsaved = data
+	r := d.adopt(report.Spec, &rec, shared)
+	if r == nil {
+		return nil
 	}
-	d.mu.Unlock()
-	if !wanted {
-		return false, nil
-	}
-	if err = d.opts.State.Disk().Save(reportFile(id), data); err == nil {
-		d.mu.Lock()
-		if r := d.find(id); r != nil {
-			r.unsaved = nil
-		}
-		d.mu.Unlock()
+	r.unsaved = nil
+	if err = d.opts.State.Disk().Save(reportFile(report.Spec.ID), data); err != nil {
+		r.unsaved = slices.Clone(data)
 	}
 	d.saveList()
-	return true, err
+	return err
 }
 
-// wants reports whether this node would store a version of a report. The caller must
-// hold d.mu.
-func (d *Runner) wants(e indexEntry) bool {
-	if r := d.find(e.ID); r != nil {
-		return !r.Ended.IsZero() && e.Summary.replaces(r.Summary)
-	}
-	return len(d.runs) < maxDrills || e.Began.After(d.runs[0].Began)
+// hasRoomFor reports whether a drill that began at a time would be retained. The caller must hold d.mu.
+func (d *Runner) hasRoomFor(began time.Time) bool {
+	return len(d.runs) < maxDrills || began.After(d.runs[0].Began)
 }
 
-// adopt makes a record the stored report of its drill, and adds the drill if this node
-// did not know it. The caller must hold d.mu.
-func (d *Runner) adopt(spec drill.Spec, rec *record) *drillRun {
-	s := &rec.Drill
-	r := d.find(spec.ID)
-	if r == nil {
+// adopt makes a record the stored report of its drill, and adds the drill if this node did not know it.
+// It returns nil if the record is not wanted.
+func (d *Runner) adopt(spec drill.Spec, rec *record, shared bool) *drillRun {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	r, s := d.find(spec.ID), &rec.Drill
+	if r == nil && d.hasRoomFor(s.Began) {
 		r = &drillRun{spec: spec, savedState: s.savedState, settled: true}
 		d.add(r)
+	}
+	if r == nil || r.Ended.IsZero() {
+		return nil
+	}
+	if !rec.Summary.replaces(r.Summary) {
+		r.shared = r.shared || shared && rec.Summary.compare(r.Summary) == 0
+		return nil
 	}
 	if r.Ended.Sub(s.Ended) > drill.Settle { // this node was down or isolated when the drill ended
 		r.Ended, r.Cause, r.By, r.Why = s.Ended, s.Cause, s.By, s.Why
 	}
-	r.Participants, r.Summary = withParticipants(r.Participants, s.Participants...), &rec.Summary
+	r.Participants, r.Summary, r.shared = withParticipants(r.Participants, s.Participants...), &rec.Summary, shared
 	return r
 }
 
@@ -263,6 +230,9 @@ func (d *Runner) storedReport(r *drillRun) ([]byte, *drill.Report, error) {
 	rec, report, err := decodeRecord(data)
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	if err != nil || r.Summary.replaces(&rec.Summary) {
+		d.reread(r)
+	}
 	if err != nil {
 		r.Summary, r.rebuild = nil, rebuildSchedule{}
 		return nil, nil, errors.Join(loadErr, err)
@@ -275,7 +245,7 @@ func (d *Runner) storedReport(r *drillRun) ([]byte, *drill.Report, error) {
 func (d *Runner) lookup(ctx context.Context, id string) (*drillRun, error) {
 	r := d.findLocking(id)
 	if r == nil {
-		d.fetch(ctx, d.opts.Peers.Reachable())
+		d.exchangeReports(ctx, true)
 		r = d.findLocking(id)
 	}
 	if r == nil {
@@ -284,8 +254,9 @@ func (d *Runner) lookup(ctx context.Context, id string) (*drillRun, error) {
 	return r, nil
 }
 
-// reportOf returns the stored report of an ended drill, and otherwise builds one.
-func (d *Runner) reportOf(ctx context.Context, r *drillRun) *drill.Report {
+// reportOf returns the stored report of an ended drill, and otherwise builds one. That includes the changes during
+// the drill only if withChanges is set.
+func (d *Runner) reportOf(ctx context.Context, r *drillRun, withChanges bool) *drill.Report {
 	for range 2 { // the second attempt replaces an unreadable file
 		d.mu.Lock()
 		running, finished := r.Ended.IsZero(), r.Summary.finished()
@@ -304,6 +275,9 @@ func (d *Runner) reportOf(ctx context.Context, r *drillRun) *drill.Report {
 			break
 		}
 		d.opts.Logger.Warn("stored drill report not readable", "drill", r.spec.ID, "error", err)
+	}
+	if withChanges {
+		return d.buildReport(ctx, r, d.collect(ctx, r))
 	}
 	return drill.NewReport(d.collect(ctx, r))
 }

@@ -33,9 +33,6 @@ func (d *Runner) collect(ctx context.Context, r *drillRun) *drill.Timeline {
 		}
 	}
 	d.mu.Unlock()
-	if t.Monitors == nil { // an earlier release recorded the drill
-		t.Monitors = monitorsOf(d.opts.Snapshots.Load(), &r.spec)
-	}
 	failed := d.readLogs(ctx, t)
 	if t.Participants == nil {
 		t.Participants = d.presumedParticipants(ended, failed)

@@ -1,7 +1,7 @@
 package drillrunner
 
 import (
-	"math"
+	"slices"
 	"time"
 
 	"meridian/gateway/stats"
@@ -12,8 +12,8 @@ import (
 )
 
 // profileBaseline is the number of readings that are kept for each profile before a drill. There
-// may be hundreds of profiles, so their baselines are short and have no histograms.
-const profileBaseline = 60
+// may be thousands of profiles, so their baselines are short and have few histograms.
+const profileBaseline = 70
 
 // counters is one reading of this node's counters.
 type counters struct {
@@ -31,16 +31,16 @@ func (c counters) of(s *drill.Spec) drill.Counts {
 
 // readCounters reads all counters. Profiles get histograms only if one of the drills is theirs.
 func (d *Runner) readCounters(l *snapshot.Live, drills ...drill.Spec) counters {
-	out := counters{total: d.totalCounts(l), profiles: map[routing.ProfileName]drill.Counts{}}
+	out := counters{total: d.countsOf(l, "", true), profiles: map[routing.ProfileName]drill.Counts{}}
 	for _, id := range l.Service.Services {
 		name := l.Service.Plan.Profiles[id].Name
-		if c := d.profileCounts(l, name, false); c.Arrivals > 0 || c.Answers != nil || c.Results != nil {
+		if c := d.countsOf(l, name, false); c.Arrivals > 0 || c.Answers != nil || c.Results != nil {
 			out.profiles[name] = c
 		}
 	}
 	for i := range drills {
 		if name := drills[i].Profile; name != "" {
-			out.profiles[name] = d.profileCounts(l, name, true)
+			out.profiles[name] = d.countsOf(l, name, true)
 		}
 	}
 	return out
@@ -48,10 +48,7 @@ func (d *Runner) readCounters(l *snapshot.Live, drills ...drill.Spec) counters {
 
 // drillCounts reads the counts by which a drill is judged.
 func (d *Runner) drillCounts(l *snapshot.Live, s *drill.Spec) drill.Counts {
-	if s.Profile == "" {
-		return d.totalCounts(l)
-	}
-	return d.profileCounts(l, s.Profile, true)
+	return d.countsOf(l, s.Profile, true)
 }
 
 // addBaselines adds a reading to the baselines. The caller must hold d.mu.
@@ -66,26 +63,36 @@ func (d *Runner) addBaselines(now time.Time, c counters) {
 		if d.baselines[name] == nil {
 			d.baselines[name] = &drill.Baseline{Length: profileBaseline}
 		}
+		if d.baselines[name].NeedsLatency() && d.opts.Roles.Gateway {
+			counts.Latency = coarsen(d.opts.Counters().Latency(name), d.latencyBounds)
+		}
 		d.baselines[name].Add(now, counts)
 	}
 }
 
-func (d *Runner) profileCounts(l *snapshot.Live, name routing.ProfileName, histograms bool) drill.Counts {
+// countsOf reads the counters of a profile, or of the whole node if name is empty.
+func (d *Runner) countsOf(l *snapshot.Live, name routing.ProfileName, histograms bool) drill.Counts {
 	out := d.requestCounts(name, histograms)
-	if id, known := l.Structure.ProfileID(name); known && d.opts.Roles.DNS && l.View != nil {
+	if !d.opts.Roles.DNS || l.View == nil {
+		return out
+	}
+	if name == "" {
+		out.Answers = l.View.LocationAnswers()
+	} else if id, known := l.Structure.ProfileID(name); known {
 		out.Answers = l.View.ProfileAnswers(id)
 	}
 	return out
 }
 
-// requestCounts returns the gateway's part of profileCounts.
+// requestCounts returns the gateway's part of countsOf.
 func (d *Runner) requestCounts(name routing.ProfileName, histograms bool) drill.Counts {
 	if !d.opts.Roles.Gateway {
 		return drill.Counts{}
 	}
-	c := d.opts.ProfileCounts(name, histograms)
+	c := d.gatewayCounts(name, histograms)
 	out := drill.Counts{
-		Arrivals: c.Requests, Served: c.Served, Relayed: c.Relayed, Errors: c.Errors, Refused: c.Refused, Rejected: c.Rejected, Abandoned: c.Abandoned,
+		Arrivals: c.Requests, Relayed: c.Relayed, Errors: c.Errors, Refused: c.Refused,
+		Rejected: c.Rejected, Abandoned: c.Abandoned,
 	}
 	for at, results := range d.opts.Counters().Results(name) {
 		if out.Results == nil {
@@ -94,60 +101,43 @@ func (d *Runner) requestCounts(name routing.ProfileName, histograms bool) drill.
 		out.Redirects[at], out.Results[at] = results.Redirects(), results.FreshCounts()
 	}
 	if histograms {
-		out.Late, out.Latency = lateHistogram(c.Late.Seconds), drillHistogram(c.Latency)
+		out.Late, out.Latency = coarsen(c.Late.Seconds, d.lateBounds), coarsen(c.Latency, d.latencyBounds)
 	}
 	return out
 }
 
-// totalCounts returns this node's counters for all profiles together.
-func (d *Runner) totalCounts(l *snapshot.Live) drill.Counts {
-	out := drill.Counts{}
-	if d.opts.Roles.DNS && l.View != nil {
-		out.Answers = l.View.LocationAnswers()
+func (d *Runner) gatewayCounts(name routing.ProfileName, detailed bool) stats.ProfileCounts {
+	if name == "" {
+		return d.opts.GatewayCounts().AllProfiles()
 	}
-	if !d.opts.Roles.Gateway {
-		return out
-	}
-	c := d.opts.GatewayCounts()
-	here, relayed := c.Outcomes[stats.OutcomeHere], c.Outcomes[stats.OutcomeRelayed]
-	out.Arrivals, out.Served, out.Relayed = c.Clients.Requests, here.Requests, relayed.Requests
-	out.Refused, out.Rejected, out.Abandoned = c.Clients.Refused, c.Clients.Rejected, c.Clients.Abandoned
-	out.Errors = here.Errors + relayed.Errors
-	out.Late, out.Latency = lateHistogram(c.Late.Seconds), drillHistogram(here.Latency.Plus(relayed.Latency))
-	return out
+	return d.opts.Counters().ProfileCounts(name, detailed)
 }
 
-// drillHistogram converts a gateway's latency histogram to one with bounds in seconds.
-func drillHistogram(h stats.Histogram) drill.Histogram {
-	out := drill.Histogram{Counts: make([]uint64, stats.Buckets)}
-	for i := range stats.Buckets - 1 {
-		out.Bounds = append(out.Bounds, stats.BucketStart(i+1).Seconds())
-	}
-	copy(out.Counts, h.Buckets)
-	return out
-}
+// A log has thousands of histograms, so their buckets are wider than a gateway's. Each bound is at least
+// minBoundRatio times the previous one, except that late requests are counted by the second up to exactLateSeconds.
+const minBound, minBoundRatio, exactLateSeconds = 0.001, 1.18, 100
 
-// The histogram of late requests has one bucket per second up to lateSeconds. After
-// that, each bound is lateFactor times the previous one.
-const lateSeconds, lateFactor = 100, 1.18
-
-// lateHistogram converts a gateway's histogram with one bucket per second to one that
-// is small enough for a drill's log.
-func lateHistogram(h stats.Histogram) drill.Histogram {
-	var out drill.Histogram
-	for bound := 1.0; bound < stats.EvenBuckets; {
-		out.Bounds = append(out.Bounds, bound)
-		if bound++; bound > lateSeconds {
-			bound = math.Ceil(bound * lateFactor)
+// coarseBounds selects the bounds, in seconds, that a log keeps of a gateway's kind of histogram.
+func coarseBounds(kind stats.Histogram, buckets int) (out []float64) {
+	last := 0.0
+	for i := range buckets {
+		bound := kind.Start(i).Seconds()
+		if bound >= minBound && (bound >= last*minBoundRatio || kind.Even && bound <= exactLateSeconds) {
+			out, last = append(out, bound), bound
 		}
 	}
-	out.Counts = make([]uint64, len(out.Bounds)+1)
-	at := 0
-	for second, n := range h.Buckets {
-		for at < len(out.Bounds) && float64(second) >= out.Bounds[at] {
-			at++
+	return out
+}
+
+// coarsen merges the buckets of a gateway's histogram. The counts stay exact.
+func coarsen(h stats.Histogram, bounds []float64) drill.Histogram {
+	out := drill.Histogram{Bounds: bounds}
+	for i, n := range h.Buckets {
+		if n > 0 {
+			at, _ := slices.BinarySearch(bounds, h.Start(i+1).Seconds())
+			out.Counts = append(out.Counts, make([]uint64, at+1-len(out.Counts))...)
+			out.Counts[at] += n
 		}
-		out.Counts[at] += n
 	}
 	return out
 }

@@ -31,6 +31,9 @@ func affectedProfiles(l *snapshot.Live, s *drill.Spec) (out []routing.ProfileID)
 	if id, known := l.Structure.ProfileID(s.Profile); known {
 		return l.Tree(id)
 	}
+	if s.Services != nil {
+		return drilledProfiles(l, s)
+	}
 	for id := range routing.ProfileID(len(l.Service.Plan.Profiles)) {
 		out = append(out, id)
 	}
@@ -38,11 +41,8 @@ func affectedProfiles(l *snapshot.Live, s *drill.Spec) (out []routing.ProfileID)
 }
 
 // monitorsOf returns the monitor settings of the profiles that depend on the health of the
-// drilled targets, slowest first. l may be nil.
+// drilled targets, slowest first.
 func monitorsOf(l *snapshot.Live, s *drill.Spec) []drill.Monitor {
-	if l == nil {
-		return nil
-	}
 	targets := l.TargetsIn(s.Location) // those that would detect a real loss
 	if s.Mode == drill.Outage {
 		targets = drilledTargets(l, s)

@@ -13,8 +13,12 @@
 // A drill of one profile is judged by that profile's counters (counts.go). Every drill
 // records which profiles have left the location (profiles.go).
 //
-// Stored reports are sent to all nodes, and nodes periodically fetch the ones they
-// missed (replicate.go). The versions of a report are totally ordered by
-// summary.compare, so all nodes keep the same one, and a conclusive result is never
-// lost because a node is gone.
+// Stored reports reach the other nodes through the history (share.go). The versions of a
+// report are totally ordered by summary.compare, so all nodes keep the same one, and a
+// conclusive result is never lost because a node is gone.
+//
+// The traffic counts of the history cannot replace the logs. They cover a service in steps of
+// about two minutes if 200 services have traffic, and of five if 500 do, and lack its latency and
+// the location of the backends that responded. A drill needs all of that by the second, and
+// exact counts at its start and end.
 package drillrunner

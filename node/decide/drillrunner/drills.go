@@ -22,7 +22,8 @@ import (
 	"meridian/internal/backoff"
 	"meridian/internal/catalogue"
 	"meridian/internal/drill"
-	"meridian/internal/random"
+	"meridian/internal/storage/segmentlog"
+	"meridian/node/base/history"
 	"meridian/node/base/lifecycle"
 	"meridian/node/base/members"
 	"meridian/node/base/members/rpc"
@@ -36,9 +37,9 @@ const (
 	afterDrill = 90 * time.Second
 	// maxDrills is the number of drills that a node retains.
 	maxDrills = 100
-	// yieldGrace is how long after its start a node does not end drills because other
+	// StartGrace is how long after its start a node does not end drills because other
 	// locations appear to be down. Its probes have no results yet.
-	yieldGrace = 15 * time.Second
+	StartGrace = 15 * time.Second
 	// drillSaveEvery is how often measurements are written to disk.
 	drillSaveEvery = 15 * time.Second
 )
@@ -62,8 +63,6 @@ type Options struct {
 	// GatewayCounts returns the counters of this node's gateway. It is called only if the
 	// node has the gateway role.
 	GatewayCounts func() stats.Counts
-	// ProfileCounts is like GatewayCounts, for one profile.
-	ProfileCounts func(name routing.ProfileName, detailed bool) stats.ProfileCounts
 	// Counters returns the gateway's live counters, which are empty if there is no gateway.
 	Counters func() *stats.Recorder
 	// Arrivals adds up the requests that arrive at the gateways of a location.
@@ -74,6 +73,8 @@ type Options struct {
 	Forecast func(ctx context.Context, l *snapshot.Live, spec *drill.Spec, scale bool) *drill.Forecast
 	// Obstacle returns why a real loss would not move the clients of a location or profile, or "". It may be nil.
 	Obstacle func(routing.LocationName, routing.ProfileName) string
+	// Playbooks lists the running playbooks that affect a profile, or any if it is "". It may be nil.
+	Playbooks func(routing.ProfileName) []drill.Spec
 	// Gateways counts the healthy gateways of a location.
 	Gateways func(*snapshot.Live, routing.LocationName) int
 	// Reserve requests gateways for a drill that will start within the given time.
@@ -81,13 +82,18 @@ type Options struct {
 	// Gatherer provides the metrics that signals can refer to.
 	Gatherer prometheus.Gatherer
 
+	// History carries the stored reports to the other nodes, and Refresh gets their latest records.
+	History *history.Store
+	Refresh func(ctx context.Context, s history.Stream, since, until time.Time) (log *segmentlog.Log, complete bool)
+
+	// Events queries the timeline of the cluster.
+	Events func(context.Context, api.EventQuery) (api.Events, error)
+
 	Record     func(api.Event)
 	Group      *lifecycle.Group
 	State      *statefile.Dir
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer
-
-	Random random.Source // may be nil
 }
 
 // Runner starts and ends drills, and holds this node's measurements and stored reports.
@@ -96,9 +102,10 @@ type Runner struct {
 	watcher *drill.Watcher
 	before  counters // the counters just before the active snapshot was published; only the publisher's goroutine uses them
 
-	maintaining atomic.Bool             // maintainReports is running
-	fetched     time.Time               // last periodic fetch of reports; owned by maintainReports
-	synced      map[cluster.NodeID]bool // peers that have stayed reachable since a fetch; owned by maintainReports
+	latencyBounds, lateBounds []float64 // of the histograms in a log
+
+	maintaining atomic.Bool   // maintainReports is running
+	exchanging  chan struct{} // a semaphore for exchangeReports
 
 	starting  sync.Map   // has the IDs of the scheduled drills that this node is starting
 	admitting sync.Mutex // held while a drill starts that has waited for gateways
@@ -109,6 +116,8 @@ type Runner struct {
 	runs    []*drillRun        // oldest first
 	evicted []string           // IDs of drills whose files have yet to be removed
 	tried   map[string]attempt // the last attempt to start each schedule's drill
+
+	read map[segmentlog.Segment]bool // the segments of the history whose reports have been considered
 
 	baselines map[routing.ProfileName]*drill.Baseline // "" stands for all profiles together
 }
@@ -133,17 +142,23 @@ type drillRun struct {
 	examined uint64                // the number of the snapshot that results describe
 	check    recoveryCheck
 
-	unsaved    []byte // the stored record, if it could not be written to disk
+	unsaved    []byte // the stored record, if it could not be written to disk; guarded by Runner.saving
+	shared     bool   // the stored record is in the history
 	rebuild    rebuildSchedule
-	refreshing chan struct{} // closed when the running refresh ends; nil if none is running
+	refreshing chan struct{} // a semaphore for refresh
 }
 
 // New returns a Runner with the drills that this node has saved.
 func New(o Options) (*Runner, error) {
-	d := &Runner{opts: o, tried: map[string]attempt{}, synced: map[cluster.NodeID]bool{}, baselines: map[routing.ProfileName]*drill.Baseline{"": {}}}
+	d := &Runner{
+		opts: o, tried: map[string]attempt{}, baselines: map[routing.ProfileName]*drill.Baseline{"": {}},
+		exchanging: make(chan struct{}, 1), read: map[segmentlog.Segment]bool{},
+	}
+	d.latencyBounds = coarseBounds(stats.Histogram{}, stats.Buckets)
+	d.lateBounds = coarseBounds(stats.Histogram{Even: true}, stats.EvenBuckets)
 	var err error
 	d.watcher, err = drill.NewWatcher(drill.WatcherOptions{
-		Reader: d.reader(),
+		Reader: d.SignalReader(),
 		Abort: func(id string, r drill.Reading) {
 			d.opts.Group.Go(func() { d.endDrill(id, drill.Aborted, drill.SignalBy(r.Signal), r.Text) })
 		},
@@ -155,16 +170,14 @@ func New(o Options) (*Runner, error) {
 	}
 	o.Group.OnStop("drill signals", d.watcher.Shutdown)
 	o.Group.OnStop("final save of drill measurements", d.saveUnsettled)
+	o.Group.OnStop("exchange of drill reports", d.awaitExchange)
 	d.loadDrills()
 	callDrill.Handle(o.Peers, d.serveLog)
-	callIndex.Handle(o.Peers, d.serveIndex)
-	callGet.Handle(o.Peers, d.serveGet)
-	callPut.Handle(o.Peers, d.servePut)
 	return d, nil
 }
 
-// reader returns the reader for the block and abort signals of drills.
-func (d *Runner) reader() drill.Reader {
+// SignalReader returns the reader for the block and abort signals of drills.
+func (d *Runner) SignalReader() drill.Reader {
 	return drill.Reader{Fetcher: signalFetcher{d.opts.Transport}, Metrics: signalMetrics{d.opts.Gatherer}}
 }
 
@@ -188,6 +201,7 @@ func (d *Runner) findLocking(id string) *drillRun {
 // add inserts a run in order of start time. If there are too many, it evicts the oldest
 // one that has ended. The caller must hold d.mu.
 func (d *Runner) add(r *drillRun) {
+	r.refreshing = make(chan struct{}, 1)
 	at := len(d.runs)
 	for !r.Ended.IsZero() && at > 0 && d.runs[at-1].Began.After(r.Began) {
 		at--
@@ -309,6 +323,7 @@ func (d *Runner) drillOver(r *drillRun, l *snapshot.Live, now time.Time, counts 
 	r.recorder.SampleResults(&r.spec, now, d.readCounters(l).profiles)
 	r.live, r.before, r.results = nil, counters{}, nil
 	r.Ended, r.Cause, r.saved = now, drill.Expired, time.Time{}
+	d.reread(r) // other nodes may have stored its report already
 	at := r.Began.Add(r.spec.For)
 	if at.After(now) {
 		at = now
@@ -354,7 +369,7 @@ func (d *Runner) endIfRemoved(r *drillRun, next *snapshot.Live) {
 // yieldIfNeeded ends any drill that keeps the last available location out of service.
 // The caller must hold d.mu.
 func (d *Runner) yieldIfNeeded(l *snapshot.Live) {
-	if time.Since(d.opts.Group.Started()) < yieldGrace {
+	if time.Since(d.opts.Group.Started()) < StartGrace {
 		return
 	}
 	for _, r := range d.runs {
@@ -429,11 +444,7 @@ func (d *Runner) noteNetworks(r *drillRun) {
 		return
 	}
 	var list []drill.Network
-	late := d.opts.GatewayCounts().Late
-	if r.spec.Profile != "" {
-		late = d.opts.ProfileCounts(r.spec.Profile, true).Late
-	}
-	for _, w := range late.Networks {
+	for _, w := range d.gatewayCounts(r.spec.Profile, true).Late.Networks {
 		if w.Last.Before(r.applied) { // the client arrived during an earlier period out of service
 			continue
 		}

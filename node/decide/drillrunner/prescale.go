@@ -24,16 +24,16 @@ const applyTimeout = 5 * time.Second
 // prepare runs the prechecks, and scales the receiving locations if they pass. It waits up to
 // wait for the new gateways, and then checks again with those that are healthy.
 func (d *Runner) prepare(ctx context.Context, l *snapshot.Live, spec *drill.Spec, t api.ChangeOptions, blocked []drill.Interval, wait time.Duration) ([]api.Finding, error) {
-	if d.opts.Obstacle != nil {
+	notes, err := checkDeposing(l, spec)
+	if err != nil {
+		return nil, err
+	}
+	if d.opts.Obstacle != nil && spec.Services == nil { // a playbook does not rely on automatic failover
 		why := cmp.Or(d.opts.Obstacle(spec.Location, spec.Profile), failingStandby(l, spec))
 		spec.Obstacle = shorten.To(why, drill.MaxObstacle)
 	}
 	forecast := d.opts.Forecast(ctx, l, spec, len(t.Profiles) == 0) // a limited caller may not scale
 	findings := d.precheck(ctx, l, *spec, t, blocked, forecast)
-	var notes []api.Finding
-	if text := l.DeposingNote(spec.Location, drilledProfiles(l, spec)); text != "" {
-		notes = append(notes, api.Finding{Rule: catalogue.CheckFailover, Severity: "info", Text: text})
-	}
 	if t.DryRun {
 		return slices.Concat(showFindings(findings), notes, plannedScaling(forecast)), nil
 	}

@@ -12,14 +12,19 @@ import (
 )
 
 // drilledProfiles returns the services that a drill covers.
-func drilledProfiles(l *snapshot.Live, s *drill.Spec) []routing.ProfileID {
-	if s.Profile == "" {
+func drilledProfiles(l *snapshot.Live, s *drill.Spec) (out []routing.ProfileID) {
+	names := s.Services
+	if s.Profile != "" {
+		names = []routing.ProfileName{s.Profile}
+	} else if names == nil {
 		return l.Service.Services
 	}
-	if id, known := l.Structure.ProfileID(s.Profile); known {
-		return []routing.ProfileID{id}
+	for _, name := range names {
+		if id, known := l.Structure.ProfileID(name); known {
+			out = append(out, id)
+		}
 	}
-	return nil
+	return out
 }
 
 // checkProfile returns an error if the profile of a drill cannot be drilled on its own.

@@ -8,17 +8,18 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/internal/catalogue"
 	"meridian/internal/drill"
 	"meridian/routing"
 )
 
 // Drills lists the drills that this node knows, newest first, with the results of their
-// stored reports.
+// stored reports. Running drills are listed even beyond the limit.
 func (d *Runner) Drills(_ context.Context, limit int) (api.Drills, error) {
 	var out api.Drills
 	d.mu.Lock()
 	for _, r := range slices.Backward(d.runs) {
-		if len(out.Drills) < limit {
+		if len(out.Drills) < limit || r.Ended.IsZero() {
 			out.Drills = append(out.Drills, d.showDrill(r))
 		}
 	}
@@ -34,8 +35,11 @@ func (d *Runner) showDrill(r *drillRun) api.Drill {
 	s := &r.spec
 	out := api.Drill{
 		ID: s.ID, Location: string(s.Location), Profile: string(s.Profile), Mode: string(s.Mode), State: string(drill.Running), By: s.By, Reason: s.Reason,
-		Schedule: s.Schedule, At: r.Began.UTC(), Until: r.Began.Add(s.For).UTC(), Hypothesis: showHypothesis(s.Hypothesis),
+		Schedule: s.Schedule, At: r.Began.UTC(), Until: r.Began.Add(s.For).UTC(), Hypothesis: ShowHypothesis(s.Hypothesis),
 		Ended: api.Instant(r.Ended), AbortedBy: r.By, Why: r.Why, DNSOnly: s.Context.DNSOnly,
+	}
+	if text := s.Context.Warning; text != "" {
+		out.Findings = append(out.Findings, api.Finding{Rule: catalogue.CheckFailover, Severity: "warning", Text: text})
 	}
 	if s.Portion() < 1 {
 		out.Share = fmt.Sprintf("%.4g%%", 100*s.Portion())
@@ -45,7 +49,7 @@ func (d *Runner) showDrill(r *drillRun) api.Drill {
 		out.Provisional = expectedStage(r.Ended, time.Now()) == stageEnded
 	}
 	if r.Summary != nil {
-		out.Verdict = showResult(r.Summary.Verdict)
+		out.Verdict = ShowResult(r.Summary.Verdict)
 	}
 	for _, g := range s.Signals.Block {
 		out.Signals = append(out.Signals, api.SignalState{Name: g.Name, Kind: "block", Good: true})
@@ -59,7 +63,8 @@ func (d *Runner) showDrill(r *drillRun) api.Drill {
 	return out
 }
 
-func showHypothesis(h drill.Hypothesis) *api.DrillHypothesis {
+// ShowHypothesis converts the limits of a drill for the admin API.
+func ShowHypothesis(h drill.Hypothesis) *api.DrillHypothesis {
 	if h == (drill.Hypothesis{}) {
 		return nil
 	}
@@ -73,9 +78,9 @@ func showHypothesis(h drill.Hypothesis) *api.DrillHypothesis {
 	return out
 }
 
-// showResult returns the result of a drill as the API spells it, or "" if the drill had
+// ShowResult returns the result of a drill as the API spells it, or "" if the drill had
 // no hypothesis.
-func showResult(v drill.Verdict) string {
+func ShowResult(v drill.Verdict) string {
 	return map[drill.Verdict]string{drill.Met: "met", drill.NotMet: "not_met", drill.NotMeasurable: "not_measurable"}[v]
 }
 
@@ -92,7 +97,7 @@ func (d *Runner) Drill(ctx context.Context, id string) (api.Drill, error) {
 	if l := d.opts.Snapshots.Load(); l != nil && l.Declares(location) && out.Profile == "" {
 		counting.Go(func() { out.Arrivals = d.opts.Arrivals(ctx, l, location) })
 	}
-	report := d.reportOf(ctx, r)
+	report := d.reportOf(ctx, r, false)
 	counting.Wait()
 	out.Incomplete, out.Regressions, out.Stayed = report.Incomplete, report.Regressions(), report.Stayed()
 	if c := report.Clients; c != nil {
@@ -114,7 +119,7 @@ func (d *Runner) Drill(ctx context.Context, id string) (api.Drill, error) {
 		}
 	}
 	if out.End != "" {
-		out.Verdict = showResult(report.Verdict)
+		out.Verdict, out.UnmetLimits = ShowResult(report.Verdict), report.UnmetLimits()
 	}
 	return out, nil
 }
@@ -132,6 +137,7 @@ func curveOf(r *drill.Report, location routing.LocationName) []api.DrillPoint {
 	var out []api.DrillPoint
 	for i, at := range r.Answers.At {
 		p := api.DrillPoint{Second: at.Seconds(), Errors: r.Failed.Totals[i]}
+		p.NoAnswers, p.NoArrivals = r.Answers.Totals[i] == 0, i >= len(r.Arrivals.At) || r.Arrivals.Totals[i] == 0
 		if row := slices.Index(r.Answers.Locations, location); row >= 0 {
 			p.Answers, _ = r.Answers.Share(row, i)
 		}
@@ -152,12 +158,18 @@ func withoutFirstStep(curve []api.DrillPoint) []api.DrillPoint {
 	return curve
 }
 
-// DrillReport returns the report of a drill as a document.
-func (d *Runner) DrillReport(ctx context.Context, id, format string) (api.DrillReport, error) {
+// DrillReport returns the report of a drill as a document. If visible is set, it selects the changes to list.
+func (d *Runner) DrillReport(
+	ctx context.Context, id, format string, visible func(*api.Event) bool,
+) (api.DrillReport, error) {
 	run, err := d.lookup(ctx, id)
 	if err != nil {
 		return api.DrillReport{}, err
 	}
-	contentType, body, err := d.reportOf(ctx, run).Render(format)
+	report := d.reportOf(ctx, run, true)
+	report.Changes = slices.DeleteFunc(report.Changes, func(c drill.Change) bool {
+		return visible != nil && !visible(&api.Event{Subject: c.Subject, Profiles: []string{c.Profile}})
+	})
+	contentType, body, err := report.Render(format)
 	return api.DrillReport{ContentType: contentType, Body: body}, err
 }

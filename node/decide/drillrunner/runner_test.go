@@ -15,7 +15,9 @@ import (
 	"meridian/configs/nodefile"
 	"meridian/gateway/stats"
 	"meridian/internal/drill"
+	"meridian/internal/storage/segmentlog"
 	"meridian/internal/testing/clocktest"
+	"meridian/node/base/history"
 	"meridian/node/nodetest"
 	"meridian/node/state/publisher"
 	"meridian/node/state/snapshot"
@@ -44,6 +46,10 @@ func newTestNode(t *testing.T, f *nodetest.Fixture) *testNode {
 func newTestNodeOf(t *testing.T, f *nodetest.Fixture, document string) *testNode {
 	t.Helper()
 	n := &testNode{}
+	store := history.New(history.Options{Node: nodetest.Name, Dir: t.TempDir(), Logger: f.Logger})
+	store.Start()
+	f.Group.OnStop("history", func(ctx context.Context) error { store.Stop(ctx); return nil })
+	t.Cleanup(func() { f.Stop(t) }) // before the history's directory is removed
 	p := f.Publisher(t, document, publisher.Hooks{Overrides: func() []intent.Held { return n.overrides }})
 	var err error
 	n.Runner, err = New(Options{
@@ -70,12 +76,15 @@ func newTestNodeOf(t *testing.T, f *nodetest.Fixture, document string) *testNode
 				Outcomes: map[stats.Outcome]stats.OutcomeCounts{stats.OutcomeHere: {Requests: n.served.Load()}},
 			}
 		},
-		ProfileCounts: func(routing.ProfileName, bool) stats.ProfileCounts { return stats.ProfileCounts{} },
-		Counters:      func() *stats.Recorder { return &n.counters },
-		Arrivals:      func(context.Context, *snapshot.Live, routing.LocationName) *api.Arrivals { return nil },
-		Forecast:      func(context.Context, *snapshot.Live, *drill.Spec, bool) *drill.Forecast { return nil },
-		ClientRates:   func() map[routing.LocationName]float64 { return nil },
-		Record:        f.Record, Group: f.Group, State: f.State, Logger: f.Logger, Registerer: f.Registry,
+		Counters:    func() *stats.Recorder { return &n.counters },
+		Arrivals:    func(context.Context, *snapshot.Live, routing.LocationName) *api.Arrivals { return nil },
+		Forecast:    func(context.Context, *snapshot.Live, *drill.Spec, bool) *drill.Forecast { return nil },
+		ClientRates: func() map[routing.LocationName]float64 { return nil },
+		Refresh: func(context.Context, history.Stream, time.Time, time.Time) (*segmentlog.Log, bool) {
+			return nil, true
+		},
+		Events:  func(context.Context, api.EventQuery) (api.Events, error) { return api.Events{}, nil },
+		History: store, Record: f.Record, Group: f.Group, State: f.State, Logger: f.Logger, Registerer: f.Registry,
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -91,6 +100,21 @@ func (n *testNode) run(d time.Duration) {
 		n.Measure()
 		synctest.Wait()
 	}
+}
+
+// start starts a drill, and returns its ID.
+func (n *testNode) start(t *testing.T, o api.DrillOrder) string {
+	t.Helper()
+	change, err := n.StartDrill(t.Context(), o, api.ChangeOptions{By: "alice"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return strings.TrimPrefix(change.Object, "drill/")
+}
+
+func (n *testNode) report(t *testing.T, id string) *drill.Report {
+	t.Helper()
+	return n.reportOf(t.Context(), n.findLocking(id), true)
 }
 
 // TestAbortedDrillSurvivesRestart runs a drill, aborts it, and reads the same report
@@ -116,7 +140,7 @@ func TestAbortedDrillSurvivesRestart(t *testing.T) {
 			t.Errorf("aborting twice: got %v, want NotFound", err)
 		}
 		n.run(afterDrill + 5*time.Second)
-		before, err := n.DrillReport(t.Context(), id, "json")
+		before, err := n.DrillReport(t.Context(), id, "json", nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -134,7 +158,7 @@ func TestAbortedDrillSurvivesRestart(t *testing.T) {
 		if d, err := n.Drill(t.Context(), id); err != nil || d.End != "aborted" || d.AbortedBy != "bob" {
 			t.Errorf("after a restart: got %+v, %v; want it aborted by bob", d, err)
 		}
-		if after, err := n.DrillReport(t.Context(), id, "json"); err != nil || !bytes.Equal(after.Body, before.Body) {
+		if after, err := n.DrillReport(t.Context(), id, "json", nil); err != nil || !bytes.Equal(after.Body, before.Body) {
 			t.Errorf("after a restart: got %s, %v; want %s", after.Body, err, before.Body)
 		}
 	})

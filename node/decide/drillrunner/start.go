@@ -121,6 +121,9 @@ func (d *Runner) startDrill(ctx context.Context, spec drill.Spec, t api.ChangeOp
 			return api.Change{}, api.Errorf(api.Conflict, "cannot start a drill of %s, because another drill started while it waited for new gateways", spec.Subject())
 		}
 	}
+	if t.DryRun && spec.Mode == drill.Outage { // the preview shows the answers once health checks have detected it
+		spec.Mode = drill.Loss
+	}
 	command, err := commandOf(&spec, t)
 	if err != nil {
 		return api.Change{}, api.Errorf(api.Invalid, "%v", err)
@@ -130,8 +133,13 @@ func (d *Runner) startDrill(ctx context.Context, spec drill.Spec, t api.ChangeOp
 		return api.Change{}, err
 	}
 	out, err := d.opts.Override(ctx, []intent.Command{command}, t)
-	out.Kind, out.Object, out.Findings = "drill", "drill/"+spec.ID, append(findings, displaced...)
+	out.Kind, out.Object, out.Findings = "drill", "drill/"+spec.ID, slices.Concat(findings, displaced, currentState(out))
 	return out, err
+}
+
+// currentState returns the findings of a drill's override that its own checks do not have.
+func currentState(c api.Change) []api.Finding {
+	return slices.DeleteFunc(c.Findings, func(f api.Finding) bool { return f.Rule != api.FindingCurrentState })
 }
 
 // displace aborts the drills that make way for spec, and lists them. In a dry run it only lists them.
@@ -200,11 +208,13 @@ func (d *Runner) precheck(ctx context.Context, l *snapshot.Live, spec drill.Spec
 	if id, known := l.Structure.ProfileID(spec.Profile); known && spec.Profile != "" {
 		narrowPrecheck(&in, l, id)
 	}
-	in.Running, _ = conflicts(l, &spec)
+	if in.Running, _ = conflicts(l, &spec); d.opts.Playbooks != nil && spec.Services == nil {
+		in.Running = append(in.Running, d.opts.Playbooks(spec.Profile)...)
+	}
 	if spec.Mode == drill.Outage {
 		in.Outage = d.outageInput(l, &spec)
 	}
-	in.Signals = d.reader().ReadAll(ctx, spec.Signals.Block)
+	in.Signals = d.SignalReader().ReadAll(ctx, spec.Signals.Block)
 	return drill.Precheck(in)
 }
 
@@ -242,7 +252,7 @@ func showFindings(list []drill.Finding) []api.Finding {
 	for _, f := range list {
 		severity := "warning"
 		if f.Severity == drill.Refuse {
-			severity = "refusal"
+			severity = api.Refusal
 		}
 		out = append(out, api.Finding{Rule: f.Rule, Severity: severity, Text: f.Text})
 	}

@@ -66,7 +66,7 @@ func (d *Runner) saveDrills(runs []*drillRun) {
 	d.saving.Lock()
 	defer d.saving.Unlock()
 	for _, r := range runs {
-		data, err := r.recorder.Log().Encode()
+		data, err := d.currentLog(r).Encode()
 		if err == nil {
 			err = d.opts.State.Disk().Save(logFile(r.spec.ID), data)
 		}
@@ -123,7 +123,7 @@ func (d *Runner) loadDrills() {
 		if r.Ended.IsZero() {
 			d.resumeLog(r)
 		}
-		d.runs = append(d.runs, r)
+		d.add(r)
 	}
 }
 
@@ -157,7 +157,13 @@ func (d *Runner) drillLog(id string) (drill.NodeLog, error) {
 	case r == nil:
 		return drill.NodeLog{}, errUnmeasured
 	case r.recorder != nil:
-		return r.recorder.Log(), nil
+		return d.currentLog(r), nil
 	}
 	return d.storedLog(id)
+}
+
+func (d *Runner) currentLog(r *drillRun) drill.NodeLog {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return r.recorder.Log()
 }

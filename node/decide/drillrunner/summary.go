@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"meridian/internal/drill"
+	"meridian/node/state/snapshot"
 )
 
 // stage is how far the measurements after the end of a drill have progressed.
@@ -101,12 +102,4 @@ func (s *summary) certainty() int {
 	return 0
 }
 
-func compareBool(a, b bool) int {
-	switch {
-	case a == b:
-		return 0
-	case a:
-		return 1
-	}
-	return -1
-}
+func compareBool(a, b bool) int { return cmp.Compare(snapshot.Number(a), snapshot.Number(b)) }

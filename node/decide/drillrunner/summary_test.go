@@ -59,7 +59,7 @@ func TestOldestDrillsAreEvicted(t *testing.T) {
 	if want := []string{"0", "1"}; len(d.runs) != maxDrills || !slices.Equal(d.evicted, want) {
 		t.Errorf("got %d drills, evicted %q, want %d and %q", len(d.runs), d.evicted, maxDrills, want)
 	}
-	if d.wants(indexEntry{ID: "1", Began: time.Unix(2, 0)}) {
+	if d.hasRoomFor(time.Unix(2, 0)) {
 		t.Error("an evicted report would be fetched again")
 	}
 }

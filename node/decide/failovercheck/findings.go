@@ -122,7 +122,7 @@ func (e *evidence) ambiguousFamilies(location routing.LocationName) (out []findi
 		}
 	}
 	for _, f := range []routing.Family{routing.IPv4, routing.IPv6} {
-		if probed == [2]bool{true, true} && e.lacksReference(f) {
+		if probed == [2]bool{true, true} && e.lacksReference[f] {
 			out = append(out, finding{cause: f.String(), text: fmt.Sprintf(
 				"if only its %s network failed, some clients could stay, "+
 					"because two locations cannot tell which of them has lost it. Add a public %[1]s address to probe.references", f)})

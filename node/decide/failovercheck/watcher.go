@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
+	"weak"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -44,7 +45,10 @@ type Watcher struct {
 	o      Options
 	ready  *prometheus.Desc
 	latest atomic.Pointer[map[routing.LocationName][]finding]
-	next   time.Time // of the next evaluation; used only by Update
+
+	// Only Update uses these.
+	next      time.Time // of the next evaluation
+	evaluated evaluation
 }
 
 // New returns a Watcher without findings.
@@ -66,8 +70,14 @@ func (w *Watcher) Update() {
 		return
 	}
 	before, after := *w.latest.Load(), map[routing.LocationName][]finding{}
+	unchanged := e.repeats(&w.evaluated)
+	if !unchanged {
+		w.evaluated = evaluation{weak.Make(e.live), e.now, e.nameServers, e.lacksReference}
+	}
 	for _, location := range e.live.Locations() {
-		after[location] = e.evaluate(location)
+		if after[location] = slices.Clone(before[location]); !unchanged {
+			after[location] = e.evaluate(location)
+		}
 		for i := range after[location] {
 			f := &after[location][i]
 			f.since = now
@@ -90,7 +100,21 @@ type evidence struct {
 	subjects []healthprobe.Subject
 
 	nameServers    map[routing.LocationName]bool
-	lacksReference func(routing.Family) bool
+	lacksReference [2]bool // by family
+}
+
+// evaluation identifies the evidence of the last evaluation.
+type evaluation struct {
+	live           weak.Pointer[snapshot.Live] // so that a replaced plan can be freed
+	now            time.Time
+	nameServers    map[routing.LocationName]bool
+	lacksReference [2]bool
+}
+
+// repeats reports whether an evaluation would have the same result as with earlier evidence.
+func (e *evidence) repeats(earlier *evaluation) bool {
+	return e.live == earlier.live.Value() && e.quorum.SettledSince(earlier.now, e.now) &&
+		e.lacksReference == earlier.lacksReference && maps.Equal(e.nameServers, earlier.nameServers)
 }
 
 func (w *Watcher) evidence() (e evidence, ok bool) {
@@ -98,7 +122,8 @@ func (w *Watcher) evidence() (e evidence, ok bool) {
 		return e, false
 	}
 	e.quorum, e.voters = w.o.Publisher.Evidence()
-	e.now, e.subjects, e.lacksReference = time.Now(), e.live.Subjects(nil, ""), w.o.LacksReference
+	e.now, e.subjects = time.Now(), e.live.Subjects(nil, "")
+	e.lacksReference = [2]bool{w.o.LacksReference(routing.IPv4), w.o.LacksReference(routing.IPv6)}
 	e.nameServers = map[routing.LocationName]bool{}
 	for _, n := range w.o.Nodes() {
 		if n.Has(intent.RoleDNS) {

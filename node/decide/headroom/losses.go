@@ -49,7 +49,7 @@ func (x *loss) assess(d demand) api.Headroom {
 		}
 	}
 	if at != "" {
-		say(api.HeadroomAbsorbed, "%s would be at %.0f%% (%.0f of %.0f requests/s)", g.DisplayName(at), 100*level, loads[at], x.capacity[at])
+		say(api.HeadroomAbsorbed, "%s would be at %.0f%% (%.0f of %.0f requests/s)", at, 100*level, loads[at], x.capacity[at])
 	}
 	switch {
 	case level <= 1:
@@ -65,7 +65,7 @@ func (x *loss) assess(d demand) api.Headroom {
 	usual := steering.Loads(before.applied, nil)
 	for _, to := range slices.Sorted(maps.Keys(loads)) {
 		if x.capacity[to] == 0 && loads[to] > usual[to]+minRate {
-			say(api.HeadroomUnknown, "%s would get %.0f requests/s and has no unitCapacity", g.DisplayName(to), loads[to])
+			say(api.HeadroomUnknown, "%s would get %.0f requests/s and has no unitCapacity", to, loads[to])
 		}
 	}
 	if stranded > minRate {

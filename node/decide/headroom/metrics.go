@@ -3,7 +3,7 @@ package headroom
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"meridian/node/base/scrape"
+	"meridian/internal/scrape"
 )
 
 // newGauges exports Service.Losses.

@@ -57,9 +57,10 @@ func (s *Service) Steering(ctx context.Context, l *snapshot.Live, g *snapshot.Ge
 		switch {
 		case capacity[at] == 0 || math.Abs(possible[at]-loads[at]) < capacity[at]/100:
 		case proposed[at] > 0:
-			notes = append(notes, fmt.Sprintf("%s would send %.0f%% of its traffic elsewhere and be at %.0f%%", name, 100*proposed[at], 100*possible[at]/capacity[at]))
+			notes = append(notes, fmt.Sprintf("%s would send %.0f%% of its traffic elsewhere and be at %.0f%%",
+				at, 100*proposed[at], 100*possible[at]/capacity[at]))
 		default:
-			notes = append(notes, fmt.Sprintf("%s would be at %.0f%%", name, 100*possible[at]/capacity[at]))
+			notes = append(notes, fmt.Sprintf("%s would be at %.0f%%", at, 100*possible[at]/capacity[at]))
 		}
 	}
 	if len(notes) > 0 {

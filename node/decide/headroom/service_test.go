@@ -171,7 +171,7 @@ func TestSimulationAgreesWithDrill(t *testing.T) {
 	after, _ := x.opts.After(t.Context(), x.live, api.Scenario{Down: []string{"westeurope"}})
 	s := x.Steering(t.Context(), x.live, x.live.Generation, after)
 	spec := &drill.Spec{Location: "westeurope", Mode: drill.Outage}
-	if got := x.Drill(t.Context(), x.live, spec, true); math.Abs(got.Loads["uksouth"]-s.Locations[1].Steered) > minRate || !strings.Contains(s.Note, "UK South would send") {
+	if got := x.Drill(t.Context(), x.live, spec, true); math.Abs(got.Loads["uksouth"]-s.Locations[1].Steered) > minRate || !strings.Contains(s.Note, "uksouth would send") {
 		t.Errorf("got %+v and %+v, want equal loads and a note", got, s)
 	}
 	for most, want := range map[int]int{2: 2, 9: 3} {

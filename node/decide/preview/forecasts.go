@@ -72,6 +72,24 @@ func (f *Forecasts) Forecast(ctx context.Context, in api.Scenario) (api.Forecast
 	if err != nil {
 		return api.Forecast{}, err
 	}
+	return f.forecast(ctx, l, s, in.Only)
+}
+
+// ForecastCommands returns the effect of commands on the clients of some profiles, or of all.
+func (f *Forecasts) ForecastCommands(ctx context.Context, commands []intent.Command, only []string) (api.Forecast, error) {
+	l, err := f.opts.Serving()
+	if err != nil {
+		return api.Forecast{}, err
+	}
+	s := &scenario{plan: l.Generation, commands: commands}
+	if kind := commands[0].Object.Kind(); kind == "endpoint" || strings.HasPrefix(kind, "profile") {
+		name, _, _ := strings.Cut(commands[0].Object.Name(), "/")
+		s.profile = routing.ProfileName(name)
+	}
+	return f.forecast(ctx, l, s, only)
+}
+
+func (f *Forecasts) forecast(ctx context.Context, l *snapshot.Live, s *scenario, only []string) (api.Forecast, error) {
 	g := s.plan
 	after, notes, err := f.opts.Simulate(ctx, l, g, s.commands)
 	if err != nil {
@@ -79,24 +97,27 @@ func (f *Forecasts) Forecast(ctx context.Context, in api.Scenario) (api.Forecast
 	}
 	after = l.AfterFailover(g, s.withHealth(after), s.lost)
 	clients, about := f.clients(ctx, l, minQueries)
+	if slices.ContainsFunc(s.commands, func(c intent.Command) bool { return c.Property.Sheds() && !c.Reset }) {
+		clients = withoutSubnets(clients)
+	}
 	profiles, left := selectProfiles(l, g, clients)
-	for _, text := range append([]string{string(s.profile)}, in.Only...) {
+	for _, text := range append([]string{string(s.profile)}, only...) {
 		name := routing.ProfileName(text)
 		if _, known := g.Structure.ProfileID(name); known && !slices.Contains(profiles, name) {
 			profiles = append(profiles, name)
 		}
 	}
 	loads := f.loads(time.Now(), l.Service, g.Service)
-	steering := addSteering(loads, f.opts.Steering(ctx, l, g, after), in.Only)
+	steering := addSteering(loads, f.opts.Steering(ctx, l, g, after), only)
 	out := forecast.Make(&forecast.Input{
 		Before:   forecast.Side{Snapshot: l.Snapshot, Times: l.Times()},
 		After:    forecast.Side{Snapshot: after, Times: g.Times()},
-		Profiles: profiles, Focus: s.profile, Only: in.Only, Clients: clients, Loads: loads,
+		Profiles: profiles, Focus: s.profile, Only: only, Clients: clients, Loads: loads,
 	})
-	out.Clients, out.Steering = about, steering
+	out.Clients, out.Steering, out.Profile = about, steering, string(s.profile)
 	out.Warnings = slices.Concat(out.Warnings, notes, waitsForOperator(l, s.lost))
 	for i := range g.Service.Regions {
-		if len(in.Only) == 0 && after.LocationState(routing.LocationID(i)).Switch != routing.On {
+		if len(only) == 0 && after.LocationState(routing.LocationID(i)).Switch != routing.On {
 			out.Warnings = append(out.Warnings, g.StillAnswered(after, g.Service.Regions[i].Name)...)
 		}
 	}
@@ -104,6 +125,15 @@ func (f *Forecasts) Forecast(ctx context.Context, in api.Scenario) (api.Forecast
 		out.Warnings = append(out.Warnings, "this forecast omits "+api.Counted(left, "profile")+" with the fewest queries")
 	}
 	return *out, nil
+}
+
+// withoutSubnets makes a share apply to every client in part. Otherwise each network would move entirely or not at
+// all, and a few busy ones would decide the forecast.
+func withoutSubnets(clients []forecast.Clients) []forecast.Clients {
+	for i := range clients {
+		clients[i].Client.Bits = 0
+	}
+	return forecast.Merged(clients)
 }
 
 // waitsForOperator qualifies a forecast in which a standby gets clients that it would not serve.

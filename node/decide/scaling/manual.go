@@ -37,10 +37,7 @@ func (s *Scaler) OrderUnits(ctx context.Context, location string, units int, t a
 	}
 	is, last := overview(l, &r, &configs.Region{Name: name}), latestRequest(l, name)
 	if is.Wanted == units && is.Attempts == 0 && (last == nil || last.to == units) {
-		return api.Change{
-			Kind: "intent", Object: string(intent.LocationObject(location)), Property: string(intent.Units), Value: fmt.Sprint(units),
-			By: t.By, Reason: t.Reason, Node: s.opts.Node, Wait: t.Wait, DryRun: t.DryRun, Reached: true, Noop: true,
-		}, nil
+		return s.unchanged(location, units, t), nil
 	}
 	c, err := command(name, is.Units, units, last.nextCooldowns(nil, r.now), t.By, t.Reason, last.history(!r.applied(name, last.id())))
 	if err != nil {
@@ -57,6 +54,16 @@ func (s *Scaler) OrderUnits(ctx context.Context, location string, units int, t a
 		out.Notes = append(out.Notes, s.awaitOutcome(ctx, n, id, r.now.Add(t.Timeout)))
 	}
 	return out, nil
+}
+
+// unchanged returns the result of a request for the number of units that a location has already.
+func (s *Scaler) unchanged(location string, units int, t api.ChangeOptions) api.Change {
+	out := t.NewChange("intent", string(intent.LocationObject(location)), s.opts.Node)
+	out.Property, out.Value, out.Noop = string(intent.Units), fmt.Sprint(units), true
+	if t.DryRun {
+		out.State = api.StateOf(units)
+	}
+	return out
 }
 
 // autoscaleNotes warns an operator if autoscaling will change the number of units that

@@ -3,7 +3,7 @@ package scaling
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"meridian/node/base/scrape"
+	"meridian/internal/scrape"
 )
 
 // Values of the result label.

@@ -46,5 +46,5 @@ func (s *Scaler) notify(hooks []driver.Webhook, task driver.Request) {
 func (s *Scaler) notificationFailed(task driver.Request, err error) {
 	s.opts.Logger.Warn("autoscale notification failed", "location", task.Location, "error", err)
 	s.opts.Event(catalogue.NotificationFailed, "location/"+task.Location, "could not notify a webhook that %s was scaled to %s: %v",
-		task.Display, api.Counted(task.To, "unit"), err)
+		task.Location, api.Counted(task.To, "unit"), err)
 }

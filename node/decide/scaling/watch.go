@@ -58,15 +58,16 @@ func (s *Scaler) recordEvents(region *configs.Region, was, is locationState, ord
 		s.opts.Event(kind, string(intent.LocationObject(string(region.Name))), format, args...)
 	}
 	if was.node != is.node && was.node != "" {
-		event(catalogue.ScalingMoved, "node %s has taken over scaling of %s from node %s", is.node, region.Display, was.node)
+		event(catalogue.ScalingMoved, "node %s has taken over scaling of %s from node %s", is.node, region.Name, was.node)
 	}
 	if is.failing && !was.failing {
-		event(catalogue.ScalingFailed, "scaling %s failed and will be retried: %s", region.Display, problem)
+		event(catalogue.ScalingFailed, "scaling %s failed and will be retried: %s", region.Name, problem)
 	}
 	if was.applied != is.applied && order.at.After(s.opts.Group.Started()) {
 		s.opts.Record(api.Event{
 			Key: "scaled/" + order.ID.String() + "/" + string(region.Name), Kind: catalogue.LocationScaled, Subject: string(order.Object), By: order.By, Reason: order.Reason,
-			Text: fmt.Sprintf("%s was scaled to %s (from %d) by %s", region.Display, api.Counted(order.to, "unit"), order.From, order.origin()),
+			Text: fmt.Sprintf("%s was scaled to %s (from %d) by %s",
+				region.Name, api.Counted(order.to, "unit"), order.From, order.origin()),
 		})
 	}
 }

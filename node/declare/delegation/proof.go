@@ -68,16 +68,6 @@ func nsecDeniesDS(rr *dns.NSEC, name string) bool {
 }
 
 // compareNames compares names in canonical order (RFC 4034 §6.1).
-func compareNames(a, b string) int { return slices.Compare(labelsFromRoot(a), labelsFromRoot(b)) }
-
-func labelsFromRoot(name string) (labels []string) {
-	var buffer [256]byte
-	if _, err := dns.PackDomainName(dns.CanonicalName(name), buffer[:], 0, nil, false); err != nil {
-		return nil
-	}
-	for wire := buffer[:]; wire[0] != 0; wire = wire[1+wire[0]:] {
-		labels = append(labels, string(wire[1:1+wire[0]]))
-	}
-	slices.Reverse(labels)
-	return labels
+func compareNames(a, b string) int {
+	return dnswire.Name(dns.CanonicalName(a)).Compare(dnswire.Name(dns.CanonicalName(b)))
 }

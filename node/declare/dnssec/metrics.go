@@ -4,14 +4,14 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"meridian/internal/catalogue"
-	"meridian/node/base/scrape"
+	"meridian/internal/scrape"
 	"meridian/node/state/snapshot"
 )
 
 // newCollector exports the main problems of each signed zone at scrape time.
 func newCollector(k *Keys) prometheus.Collector {
 	m := &scrape.Collector{}
-	byCode := map[string]scrape.Gauge{
+	byCode := map[string]scrape.Metric{
 		catalogue.DNSSECKeyMissing: m.Gauge("meridian_dnssec_key_missing",
 			"1 if this node lacks a key of a signed zone or cannot decrypt it.", "zone"),
 		catalogue.DNSSECDSMismatch: m.Gauge("meridian_dnssec_ds_mismatch",

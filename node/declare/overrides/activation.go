@@ -10,6 +10,7 @@ import (
 	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/internal/backoff"
+	"meridian/internal/catalogue"
 	"meridian/node/state/snapshot"
 	"meridian/routing"
 )
@@ -74,6 +75,29 @@ func deposingNotes(l *snapshot.Live, c intent.Command) (notes []string) {
 		notes = append(notes, note)
 	}
 	return notes
+}
+
+// checkPromotion rejects a change that would make a standby take over before a playbook has promoted its database.
+// It compares the input of the election, so the kind of override does not matter.
+func (o *Overrides) checkPromotion(l, next *snapshot.Live, c intent.Command) error {
+	if c.Drill || slices.Contains(c.Bypass, catalogue.CheckPromotion) {
+		return nil
+	}
+	for _, id := range l.SingleActiveProfiles() {
+		name := l.Service.Plan.Profiles[id].Name
+		at, run := l.Active[name].Location, o.opts.Promoting(name)
+		if at == "" || run == "" || l.FollowsPrimary(name) || l.ElectionView(id).Replaces(at) {
+			continue
+		}
+		if next.Snapshot == nil {
+			next.Snapshot = next.SnapshotFrom(l, snapshot.Changes{Nodes: true})
+		}
+		if next.ElectionView(id).Replaces(at) {
+			return api.Errorf(api.Conflict, "a standby would take over from %s before the playbook of %s has promoted "+
+				"its database. Continue that run, or use --bypass %s with a reason", at, run, catalogue.CheckPromotion)
+		}
+	}
+	return nil
 }
 
 // activationNotes qualifies a forecast while a location is activated, because forecasts follow only

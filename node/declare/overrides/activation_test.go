@@ -173,3 +173,36 @@ func TestPreviewsKeepActiveLocation(t *testing.T) {
 		t.Error("after an activation, only disabling that location should change the answers of db")
 	}
 }
+
+func TestOverridesCannotOvertakeAPromotion(t *testing.T) {
+	for _, tt := range []struct {
+		object, property, text string
+		refused                bool
+	}{
+		{"location/westus2", "disableGateway", snapshot.True, true},
+		{"profileLocation/db/westus2", "disableLocation", snapshot.True, true},
+		{"endpoint/db/us", "endpointStatus", snapshot.Disabled, true},
+		{"target/", "verdict", "down", true}, // the target of that endpoint
+		{"target/", "verdict", "up", false},
+		{"location/westeurope", "disableGateway", snapshot.True, false},
+		{"endpoint/db/eu", "endpointStatus", snapshot.Disabled, false},
+		{"profileLocation/blog/westus2", "disableLocation", snapshot.True, false},
+		{"profile/db", "profileStatus", snapshot.Disabled, false},
+	} {
+		o := openSingleActive(t)
+		o.opts.Promoting = func(routing.ProfileName) string { return "leave-us-1" }
+		o.opts.Publisher.(*publisher.Publisher).UpdateActive(snapshot.ActiveLocations{"db": {Location: "westus2", Holds: true}})
+		o.opts.Publisher.Flush()
+		if l := o.opts.Publisher.Load(); tt.object == "target/" {
+			tt.object += string(l.TargetsOf(l.SingleActiveProfiles()[0], 0)[0])
+		}
+		change := []api.Switch{{Object: tt.object, Property: tt.property, Text: tt.text}}
+		_, err := o.Switch(t.Context(), change, terms())
+		if (err != nil) != tt.refused || err != nil && !strings.Contains(err.Error(), "--bypass promotion") {
+			t.Errorf("%v: got %v, want refused %t", change, err, tt.refused)
+		}
+		if _, err := o.Switch(t.Context(), change, terms("promotion")); err != nil {
+			t.Errorf("%v with the bypass: %v", change, err)
+		}
+	}
+}

@@ -15,7 +15,6 @@ import (
 	"meridian/internal/text/shorten"
 	"meridian/node/base/overridetable"
 	"meridian/node/base/replica"
-	"meridian/node/state/safety"
 	"meridian/node/state/snapshot"
 )
 
@@ -65,12 +64,15 @@ func (o *Overrides) cancelRemovals(commands []intent.Command) []intent.Command {
 // for.
 func (o *Overrides) Execute(ctx context.Context, commands []intent.Command, t api.ChangeOptions) (api.Change, error) {
 	received := time.Now()
-	c, out, err := o.accept(ctx, commands, t, time.Time{})
+	c, out, err := o.accept(ctx, commands, t, t.StateChecked)
 	if err == nil && out.Noop {
 		c, out, err = o.reconsider(ctx, commands, t, received)
 	}
 	if err != nil {
 		return out, err
+	}
+	if t.DryRun {
+		o.addForecast(ctx, commands, t, &out)
 	}
 	if c != nil {
 		out = c.Await(ctx, t.Wait, t.Timeout)
@@ -86,7 +88,7 @@ func (o *Overrides) reconsider(ctx context.Context, commands []intent.Command, t
 	missing := o.opts.Table.Any.Refresh(ctx)
 	commands = slices.Clone(commands)
 	for i := range commands {
-		commands[i].Repeat = len(missing) > 0
+		commands[i].Repeat = len(missing) > 0 && !commands[i].Reset
 	}
 	c, out, err := o.accept(ctx, commands, t, received)
 	if err == nil && out.Noop && len(missing) > 0 {
@@ -113,6 +115,7 @@ func checkNotOvertaken(commands []intent.Command, values []intent.Held, waited t
 // nothing was written and out describes what would change. waitingSince is set for
 // commands that have waited for other nodes.
 func (o *Overrides) accept(ctx context.Context, commands []intent.Command, t api.ChangeOptions, waitingSince time.Time) (c *replica.Change, out api.Change, err error) {
+	enabled := o.probeEnabled(ctx, commands)
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	l, err := o.opts.Publisher.Serving()
@@ -137,7 +140,8 @@ func (o *Overrides) accept(ctx context.Context, commands []intent.Command, t api
 	out.Notes = slices.Concat(notes, stranded, stillAnswered(l, commands), rampNotes(commands[0]))
 	out.Findings = o.contactFindings(l, commands[0])
 	for _, c := range commands {
-		out.Notes = slices.Concat(out.Notes, stillDisabled(l, c), o.steeringNotes(l, c), deposingNotes(l, c), maintenanceNotes(l, c))
+		out.Notes = slices.Concat(out.Notes, stillDisabled(l, c), o.steeringNotes(l, c), deposingNotes(l, c),
+			maintenanceNotes(l, c), outlastingNotes(l, c))
 	}
 	if len(drafts) > 0 && !waitingSince.IsZero() {
 		if err := checkNotOvertaken(commands, before.Values, now.Sub(waitingSince)); err != nil {
@@ -145,7 +149,7 @@ func (o *Overrides) accept(ctx context.Context, commands []intent.Command, t api
 		}
 	}
 	id := intent.ID{Time: o.opts.Table.Tick(now), Node: intent.NodeID(o.opts.Table.Any.ID())}
-	warnings, err := o.runSafetyChecks(ctx, l, commands, drafts, before, id)
+	warnings, err := o.runSafetyChecks(ctx, l, commands, enabled, drafts, before, id)
 	if err != nil {
 		return nil, out, err
 	}
@@ -156,8 +160,7 @@ func (o *Overrides) accept(ctx context.Context, commands []intent.Command, t api
 	}
 	switch {
 	case t.DryRun:
-		after := l.WithOverrides(before.With(drafts, id)).SnapshotFrom(l, snapshot.Changes{Nodes: true})
-		out.Answers = safety.OnlyProfiles(safety.CompareSnapshots(l, l.Generation, after), t.Profiles)
+		preview(l, before.With(drafts, id), commands, t, &out)
 		out.Noop = len(drafts) == 0
 		return nil, out, nil
 	case len(drafts) == 0:
@@ -175,7 +178,7 @@ func (o *Overrides) accept(ctx context.Context, commands []intent.Command, t api
 // commit applies values on this node and starts to deliver them. A drill can always be
 // ended, even if that cannot be saved.
 func (o *Overrides) commit(ctx context.Context, values []intent.Value, commands []intent.Command, bypass []string, change api.Change) (*replica.Change, error) {
-	if slices.ContainsFunc(commands, func(c intent.Command) bool { return c.Drill && c.Reset }) {
+	if slices.ContainsFunc(commands, endsDrill) {
 		bypass = []string{catalogue.CheckStored}
 	}
 	var drafts []cluster.Draft
@@ -203,6 +206,7 @@ func (o *Overrides) inputFor(g *snapshot.Generation, commands []intent.Command) 
 
 // draft validates commands and returns the values that they would write.
 func draft(g *snapshot.Generation, in intent.Input, commands []intent.Command) (drafts []intent.Value, notes []string, err error) {
+	now := intent.Fold(in)
 	for _, c := range commands {
 		if err := c.Validate(); err != nil {
 			return nil, nil, api.Errorf(api.Invalid, "%v", err)
@@ -218,7 +222,7 @@ func draft(g *snapshot.Generation, in intent.Input, commands []intent.Command) (
 			}
 			return nil, nil, api.Errorf(api.NotFound, "%s %q is not in the plan", c.Object.Kind(), c.Object.Name())
 		}
-		some, note := intent.Drafts(c, in)
+		some, note := now.Drafts(c, in)
 		drafts = append(drafts, some...)
 		if note == intent.NoteDrill {
 			notes = append(notes, fmt.Sprintf("%s stays disabled while a drill is running. Wait for the drill to end, or run: meridian drill abort", c.Object))

@@ -3,10 +3,12 @@ package overrides
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"meridian/admin/api"
 	"meridian/cluster/intent"
 	"meridian/configs"
+	"meridian/gateway/backend"
 	"meridian/node/state/snapshot"
 	"meridian/routing"
 )
@@ -33,6 +35,44 @@ func lastRegionFindings(l *snapshot.Live, next intent.Input, c intent.Command) (
 	add(stranded[routing.TierOff], "get no DNS answer")
 	add(stranded[routing.TierDegraded], "be sent to endpoints that are down")
 	return out
+}
+
+// lastBackendFindings warns if a command leaves APIs or listeners without a backend.
+func lastBackendFindings(l, next *snapshot.Live, c intent.Command) []api.Finding {
+	if c.Object.Kind() != "backend" {
+		return nil
+	}
+	name := strings.ToLower(c.Object.Name())
+	lost := map[string]bool{name: takesRequests(l, name) && !takesRequests(next, name)}
+	for _, p := range l.Service.Pools {
+		usable := func(l *snapshot.Live) bool {
+			return slices.ContainsFunc(p.Members, func(m backend.Member) bool { return takesRequests(l, m.Backend) })
+		}
+		lost[strings.ToLower(p.Name)] = usable(l) && !usable(next)
+	}
+	isLost := func(target string) bool { return lost[strings.ToLower(target)] }
+	var users []string
+	for i := range l.Service.APIs {
+		if a := &l.Service.APIs[i]; slices.ContainsFunc(snapshot.TargetsOfAPI(a), isLost) {
+			users = append(users, "API "+a.Name)
+		}
+	}
+	for i := range l.Service.Listeners {
+		if listener := &l.Service.Listeners[i]; slices.ContainsFunc(listener.Backends(), isLost) {
+			users = append(users, "listener "+listener.Name)
+		}
+	}
+	if len(users) == 0 {
+		return nil
+	}
+	text := fmt.Sprintf("no backend would be left for %s, whose requests would fail", configs.Listed(users))
+	return []api.Finding{{Rule: api.FindingLastRegion, Severity: "warning", Text: text}}
+}
+
+// takesRequests reports whether operators have neither disabled a backend nor tripped its breaker.
+func takesRequests(l *snapshot.Live, name string) bool {
+	breaker := intent.Target{Object: intent.BackendObject(strings.ToLower(name)), Property: intent.Breaker}
+	return isEnabled(l, backend.Member{Backend: name}) && l.Outcome.At(breaker).Text != "open"
 }
 
 // losesEndpoint reports whether DNS can return an endpoint of a service now, but not in after. Its

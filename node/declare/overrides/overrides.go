@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/cluster/intent"
+	"meridian/healthprobe"
 	"meridian/node/base/members"
 	"meridian/node/base/overridetable"
 	"meridian/node/base/replica"
@@ -25,10 +27,16 @@ type Options struct {
 	// CheckRelay is the relay safety check. It returns an error if the clients that
 	// still arrive at a location could not be relayed once it is disabled.
 	CheckRelay func(ctx context.Context, l *snapshot.Live, off routing.LocationName) error
+	// Forecast predicts where the clients of some profiles, or of all, would go after commands.
+	Forecast func(ctx context.Context, commands []intent.Command, only []string) (api.Forecast, error)
+	// Probe runs a health check once. The result is inconclusive if this node cannot probe.
+	Probe func(context.Context, healthprobe.Target) healthprobe.Result
 	// IsActive reports whether a location has taken over a profile with singleActive.
 	IsActive func(routing.ProfileName, routing.LocationName) bool
 	// ActivationDetail returns the detail of an override that activates a location for such a profile.
 	ActivationDetail func(routing.ProfileName, routing.LocationName) json.RawMessage
+	// Promoting returns the ID of a run of a playbook that is about to move such a profile, or "".
+	Promoting func(routing.ProfileName) string
 }
 
 // Overrides accepts overrides and applies them on all nodes. It implements

@@ -10,6 +10,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster/intent"
+	"meridian/healthprobe"
 	"meridian/internal/catalogue"
 	"meridian/node/nodetest"
 	"meridian/node/state/publisher"
@@ -42,6 +43,10 @@ func openWith(t *testing.T, f *nodetest.Fixture, document string, relayErr error
 		Node: nodetest.Name, Table: f.Overrides, Members: f.Members, Delivery: f.Records,
 		Publisher:  f.Publisher(t, document, publisher.Hooks{}),
 		CheckRelay: func(context.Context, *snapshot.Live, routing.LocationName) error { return relayErr },
+		Promoting:  func(routing.ProfileName) string { return "" },
+		Probe: func(context.Context, healthprobe.Target) healthprobe.Result {
+			return healthprobe.Result{Reason: healthprobe.ReasonOK}
+		},
 	})
 }
 

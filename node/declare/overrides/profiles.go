@@ -1,7 +1,6 @@
 package overrides
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -65,15 +64,14 @@ func checkProfileLocation(g *snapshot.Generation, in intent.Input, c intent.Comm
 }
 
 // checkProfile is like checkLocation, for one profile. It also protects the profile's last usable location.
-func (o *Overrides) checkProfile(ctx context.Context, l, next *snapshot.Live, c intent.Command) error {
+func checkProfile(l, next *snapshot.Live, c intent.Command, checkRelay func(routing.LocationName) error) error {
 	id, location, known := l.ProfileLocationOf(c.Object)
 	if !known || c.Drill && c.Reset {
 		return nil
 	}
-	name, after := l.Service.Plan.Profiles[id].Name, next.SnapshotFrom(l, snapshot.Changes{})
-	next.Snapshot = after
+	name := l.Service.Plan.Profiles[id].Name
 	was, is := l.AssessFor(id, location), next.AssessFor(id, location)
-	switch tier := after.ProfileTier(id); {
+	switch tier := next.Snapshot.ProfileTier(id); {
 	case is.Stricter(was) && tier < min(l.Snapshot.ProfileTier(id), routing.TierDrill) && keepsLastLocation(l, c):
 		return api.Errorf(api.Conflict, "%s is the last usable location of profile %s, because its other endpoints are disabled or down. "+
 			"Restore one of them first, or use --bypass %s with a reason", location, name, catalogue.CheckMinEnabled)
@@ -81,7 +79,7 @@ func (o *Overrides) checkProfile(ctx context.Context, l, next *snapshot.Live, c 
 		return api.Errorf(api.Conflict, "profile %s is down in %s. If it is enabled, clients will be sent there whenever no other location is healthy. "+
 			"To enable it anyway, use --bypass %s with a reason", name, location, catalogue.CheckDegraded)
 	case is.Stricter(was) && needsRelay(l, id, location) && !slices.Contains(c.Bypass, catalogue.CheckRelay):
-		return o.opts.CheckRelay(ctx, l, location)
+		return checkRelay(location)
 	}
 	return nil
 }
@@ -149,7 +147,7 @@ func strandedNotes(location routing.LocationName, drill bool, empty, down []stri
 
 // stillDisabled returns a note if a command enables a location, but an override with another scope remains.
 func stillDisabled(l *snapshot.Live, c intent.Command) (notes []string) {
-	if c.Drill || c.Text == snapshot.True {
+	if c.Text == snapshot.True || c.Drill && !c.Reset {
 		return nil
 	}
 	_, location, ok := l.ProfileLocationOf(c.Object)
@@ -158,6 +156,9 @@ func stillDisabled(l *snapshot.Live, c intent.Command) (notes []string) {
 	}
 	if c.Property != intent.DisableGateway {
 		return nil
+	}
+	if c.Drill && l.Assess(routing.LocationName(c.Object.Name())).Disabled() {
+		return []string{c.Object.Name() + " stays out of service after the drill, because it is also disabled"}
 	}
 	var names []string
 	for _, id := range l.Service.Services {

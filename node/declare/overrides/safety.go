@@ -16,7 +16,8 @@ import (
 
 // runSafetyChecks returns an error if the drafts fail a safety check, and otherwise its warnings.
 func (o *Overrides) runSafetyChecks(
-	ctx context.Context, l *snapshot.Live, commands []intent.Command, drafts []intent.Value, in intent.Input, id intent.ID,
+	ctx context.Context, l *snapshot.Live, commands []intent.Command, enabled []enabling,
+	drafts []intent.Value, in intent.Input, id intent.ID,
 ) ([]api.Finding, error) {
 	var refused *intent.Refusal
 	switch err := intent.Admit(drafts, in, id); {
@@ -28,13 +29,23 @@ func (o *Overrides) runSafetyChecks(
 		return nil, nil
 	}
 	next := l.WithOverrides(in.With(drafts, id))
+	relays := map[routing.LocationName]error{} // a playbook moves many profiles out of one location
+	checkRelay := func(at routing.LocationName) error {
+		if _, checked := relays[at]; !checked {
+			relays[at] = o.opts.CheckRelay(ctx, l, at)
+		}
+		return relays[at]
+	}
+	if slices.ContainsFunc(commands, func(c intent.Command) bool { return c.Property == intent.DisableLocation }) {
+		next.Snapshot = next.SnapshotFrom(l, snapshot.Changes{})
+	}
 	for _, c := range commands {
 		var err error
 		switch {
 		case c.Property == intent.DisableGateway && c.Object.Kind() == "location":
 			err = o.checkLocation(ctx, l, next, c)
 		case c.Property == intent.DisableLocation:
-			err = o.checkProfile(ctx, l, next, c)
+			err = checkProfile(l, next, c, checkRelay)
 		case c.Property == intent.BackendStatus:
 			err = checkBackend(l, next, c)
 		}
@@ -42,7 +53,17 @@ func (o *Overrides) runSafetyChecks(
 			return nil, err
 		}
 	}
-	return checkApplications(l, next, commands)
+	if err := o.checkPromotion(l, next, commands[0]); err != nil {
+		return nil, err
+	}
+	warnings, err := checkApplications(l, next, commands)
+	warnings = append(warnings, lastBackendFindings(l, next, commands[0])...)
+	for i := 0; i < len(enabled) && err == nil; i++ {
+		var more []api.Finding
+		more, err = o.checkEnabled(l, next, enabled[i])
+		warnings = append(warnings, more...)
+	}
+	return warnings, err
 }
 
 // checkLocation rejects enabling a location whose gateways are down, and disabling one

@@ -30,7 +30,7 @@ func (o *Overrides) Simulate(ctx context.Context, l *snapshot.Live, g *snapshot.
 	}
 	id := intent.ID{Time: o.opts.Table.Tick(time.Now()), Node: intent.NodeID(o.opts.Table.Any.ID())}
 	var refused *api.Error
-	warnings, err := o.runSafetyChecks(ctx, l, commands, drafts, in, id)
+	warnings, err := o.runSafetyChecks(ctx, l, commands, nil, drafts, in, id)
 	for _, w := range warnings {
 		notes = append(notes, w.Text)
 	}

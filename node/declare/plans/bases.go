@@ -114,7 +114,7 @@ func (mg *merger) searchHistory(l *snapshot.Live, d *merge.Document, sender stri
 	for from, to, step := 0, len(changes), 0; step != 1; from, to = max(0, nearest-step), min(nearest+step, len(changes)) {
 		step = 1 + (to-from)/perRound
 		for i := from; i < to; i += step {
-			if plan, err := mg.history.Read(changes[i].Parent); err != nil {
+			if plan, err := mg.history.ReadSimilar(changes[i].Parent, l.Bundle); err != nil {
 				complete = complete && i > 0
 			} else if found[i] = measure(i, plan.Bundle); cmp.Or(found[i].distance-found[nearest].distance, i-nearest) < 0 {
 				nearest = i

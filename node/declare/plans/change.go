@@ -159,6 +159,12 @@ func (ex *executor) checkWritable(l *snapshot.Live, o changeRequest) error {
 	case o.IfMatch != "" && o.IfMatch != planhead.ShowVersion(l.Version).Text:
 		return api.Errorf(api.Precondition, "the active plan is now %s, not %s; fetch the plan again and repeat the change",
 			planhead.ShowVersion(l.Version).Text, o.IfMatch)
+	case o.Terms.IfState != "" && o.Terms.IfState != planhead.ShowVersion(l.Version).Text:
+		text := "nothing was changed, because the plan is no longer the one that was previewed. Preview the change again"
+		if all := ex.merger.history.Changes(); len(all) > 0 && len(o.Terms.Profiles) == 0 {
+			text += ". The latest change is by " + describeChange(all[len(all)-1])
+		}
+		return api.Errorf(api.Precondition, "%s", text)
 	}
 	return nil
 }

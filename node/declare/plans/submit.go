@@ -72,6 +72,9 @@ func (sb *submitter) submitLocked(ctx context.Context, p proposal, t api.ChangeO
 		out.Findings = append(out.Findings, sb.file.promotionWarnings(p.bundle)...)
 	}
 	before := sb.o.Publisher.Load()
+	if t.DryRun {
+		out.State = planhead.ShowVersion(before.Version).Text
+	}
 	if p.amend != nil {
 		if p.bundle, err = p.amend(before, &p); err != nil {
 			return nil, out, commitError(err, p)
@@ -104,7 +107,8 @@ func (sb *submitter) dryRun(ctx context.Context, before *snapshot.Live, p propos
 	}
 	out.Value, out.Answers = planhead.ShowVersion(g.Version).Text, safety.OnlyProfiles(safety.Compare(before, g), p.profiles)
 	for _, d := range sb.checks.runSafetyChecks(ctx, before, g, p.bypass, true) {
-		out.Notes = append(out.Notes, fmt.Sprintf("this plan would be held by %s: %s", d.Rule, d.Text))
+		text := fmt.Sprintf("this plan would be held by %s: %s", d.Rule, d.Text)
+		out.Findings = append(out.Findings, api.Finding{Rule: d.Rule, Severity: api.Refusal, Text: text})
 	}
 	return nil
 }

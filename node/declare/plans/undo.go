@@ -135,10 +135,11 @@ func (sb *submitter) isUrgent(p proposal) bool {
 func (mg *merger) latestChange(l *snapshot.Live, profiles []string) (planstore.Entry, error) {
 	isOwn := func(object string) bool { return mg.owners.isOwn(l, profiles, object) }
 	for _, e := range slices.Backward(mg.history.Changes()) {
-		if e.ByExternalDNS() || len(profiles) > 0 && !slices.ContainsFunc(e.Objects, isOwn) {
+		seemsOthers := len(profiles) > 0 && !slices.ContainsFunc(e.Objects, isOwn)
+		if e.ByExternalDNS() || seemsOthers && len(e.Objects) < planstore.MaxObjects { // a full list may be incomplete
 			continue
 		}
-		if e.RevertsFrom == 0 {
+		if e.RevertsFrom == 0 && !seemsOthers {
 			return e, nil
 		}
 		break // two operators who react to one alert must not undo two changes

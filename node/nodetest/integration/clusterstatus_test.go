@@ -51,7 +51,7 @@ func TestStatusShowsDiversions(t *testing.T) {
 	us := c.list[0]
 	c.awaitNoSuspects(t)
 	must[api.Change](t)(us.Decide.Drills.StartDrill(t.Context(), api.DrillOrder{Location: "japaneast", For: "1h", Share: "10%", Force: true}, operatorTerms()))
-	c.showsEverywhere(t, "drill_running", "in Japan East, so 10% of its clients are sent elsewhere")
+	c.showsEverywhere(t, "drill_running", "in japaneast, so 10% of its clients are sent elsewhere")
 	c.showsEverywhere(t, "partly_drained", "")
 	must[api.Change](t)(us.Node.Declare.Overrides.Switch(t.Context(), []api.Switch{{Object: "location/westeurope", Property: "shed", Text: "1024"}}, operatorTerms()))
 	c.showsEverywhere(t, "partly_drained", "25% of its clients are sent elsewhere. To restore it, run: meridian location enable westeurope")

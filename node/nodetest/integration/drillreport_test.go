@@ -52,7 +52,7 @@ func TestDrillReportOutlivesItsRegion(t *testing.T) {
 	c.up(t, jp)
 	wait(t, "the replicated result", func() bool { return jp.listed(t, id) == "not_met" })
 	wait(t, "the reply of jp-1", func() bool { return len(eu.drillReport(t, id).Missing) == 0 })
-	want := must[api.DrillReport](t)(eu.Decide.Drills.DrillReport(t.Context(), id, "markdown")).Body
+	want := must[api.DrillReport](t)(eu.Decide.Drills.DrillReport(t.Context(), id, "markdown", nil)).Body
 	if !bytes.Contains(want, []byte("Refused 1 request")) || !bytes.Contains(want, []byte("detection would add")) {
 		t.Fatalf("got\n%s\nwant the refused request and the expected detection time", want)
 	}
@@ -63,7 +63,7 @@ func TestDrillReportOutlivesItsRegion(t *testing.T) {
 		if got := r.listed(t, id); got != "not_met" {
 			t.Errorf("%s: got %q in the list, want not_met", r.name, got)
 		}
-		if got := must[api.DrillReport](t)(r.Decide.Drills.DrillReport(t.Context(), id, "markdown")).Body; !bytes.Equal(got, want) {
+		if got := must[api.DrillReport](t)(r.Decide.Drills.DrillReport(t.Context(), id, "markdown", nil)).Body; !bytes.Equal(got, want) {
 			t.Errorf("%s: got\n%s\nwant\n%s", r.name, got, want)
 		}
 	}

@@ -64,7 +64,7 @@ func (r *member) drill(t *testing.T, id string) api.Drill {
 // drillReport returns the node's report of a drill.
 func (r *member) drillReport(t *testing.T, id string) (out drill.Report) {
 	t.Helper()
-	if err := json.Unmarshal(must[api.DrillReport](t)(r.Node.Decide.Drills.DrillReport(t.Context(), id, "json")).Body, &out); err != nil {
+	if err := json.Unmarshal(must[api.DrillReport](t)(r.Node.Decide.Drills.DrillReport(t.Context(), id, "json", nil)).Body, &out); err != nil {
 		t.Fatal(err)
 	}
 	return out
@@ -99,7 +99,7 @@ func testDrillExpires(t *testing.T, c *regionSet) {
 		if got := r.contoso(t); got != answer {
 			t.Errorf("%s: got %s, want %s again", r.name, got, answer)
 		}
-		report := must[api.DrillReport](t)(r.Node.Decide.Drills.DrillReport(t.Context(), id, "markdown"))
+		report := must[api.DrillReport](t)(r.Node.Decide.Drills.DrillReport(t.Context(), id, "markdown", nil))
 		for _, node := range []string{"us-1", "eu-1", "jp-1"} {
 			if !strings.Contains(string(report.Body), "| "+node+" |") {
 				t.Errorf("report of %s: %s is not in it", r.name, node)

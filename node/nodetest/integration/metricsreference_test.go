@@ -54,7 +54,8 @@ func labelNames(list string) []string { return regexp.MustCompile(`\w+`).FindAll
 // include those of optional components and of the ExternalDNS provider, which a plain node does not register.
 func declaredMetrics(t *testing.T) map[string]metricDescription {
 	t.Helper()
-	declaration := regexp.MustCompile(`"(meridian_\w+)",\s*(?:Help: )?(` + quotedText + `)[,\s}]*(?:\[\]string\{([^}]*)\})?`)
+	declaration := regexp.MustCompile(`"(meridian_\w+)",\s*(?:Help: )?(` + quotedText + `)[,\s}]*` +
+		`(?:\[\]string\{)?((?:"\w+",?\s*)*)`)
 	root, out := os.DirFS("../../.."), map[string]metricDescription{}
 	for _, dir := range []string{"admin", "cluster", "cmd", "dnsserver", "gateway", "healthprobe", "internal", "node", "routing"} {
 		err := fs.WalkDir(root, dir, func(path string, _ fs.DirEntry, err error) error {

@@ -97,12 +97,12 @@ func TestNotifications(t *testing.T) {
 	wait(t, "the record of what is known", func() bool { return len(recordsOf(jp.Node, "notice")) == 1 })
 
 	jp.mustSetDisabled(t, "westeurope", true)
-	const first = "West Europe is disabled, by alice: test"
+	const first = "westeurope is disabled, by alice: test"
 	wait(t, "the order is told", func() bool { return len(r.with(first)) > 0 })
 
 	r.refuse(true)
 	eu.mustSetDisabled(t, "westeurope", false)
-	const second = "West Europe is enabled, by alice: test"
+	const second = "westeurope is enabled, by alice: test"
 	wait(t, "the receiver is reported to refuse, at another node", func() bool {
 		text := problem(must[api.Status](t)(jp.API.Views.Status(t.Context())), "notification_failing")
 		if strings.Contains(text, "token-of") {

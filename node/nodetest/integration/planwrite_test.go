@@ -123,6 +123,10 @@ func testIfMatch(t *testing.T, c *regionSet) {
 			t.Errorf("%s: got serial %d, want 2", r.name, got)
 		}
 	}
+	outdated := operatorTerms()
+	outdated.IfState = seen
+	_, err = c.list[1].put(t, "", "192.0.2.10", "192.0.2.12", outdated)
+	wantRefusal(t, "an old preview", err, api.Precondition, "The latest change is by")
 	if out := must[api.Change](t)(c.list[0].put(t, "", "192.0.2.10", "192.0.2.11", operatorTerms())); !out.Noop {
 		t.Errorf("the same plan: got %+v, want no change", out)
 	}

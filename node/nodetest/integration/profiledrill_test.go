@@ -67,8 +67,31 @@ func TestProfileDrills(t *testing.T) {
 	must[api.Change](t)(jp.Decide.Drills.AbortDrill(t.Context(), outage, operatorTerms()))
 	stop := []api.Switch{{Object: "profileSteering/shop", Property: "steeringStopped", Text: "true"}}
 	must[api.Change](t)(jp.Declare.Overrides.Switch(t.Context(), stop, operatorTerms()))
+	checkChangesInReport(t, eu, drain, outage)
 	terms := operatorTerms()
 	terms.Bypass = []string{"liveTraffic"}
 	must[api.Change](t)(us.Declare.Plans.Editor.PutPlan(t.Context(), api.Bundle{Document: others}, "", terms))
 	wait(t, "the end of the removed profile's overrides and drill", func() bool { return len(eu.State.Publisher.Load().Outcome.Effective) == 0 })
+}
+
+// checkChangesInReport checks that the report of shop's running drill lists the two overrides of shop, unless the
+// caller may not see them, and that the stored report of pay's drill has none.
+func checkChangesInReport(t *testing.T, r *member, shop, pay string) {
+	t.Helper()
+	var got []drill.Change
+	wait(t, "the overrides in the report", func() bool {
+		got = r.drillReport(t, shop).Changes
+		return len(got) == 2
+	})
+	if c := got[0]; c.Subject != "profileLocation/shop/westus2" || c.By != "alice" || c.Reason != "test" {
+		t.Errorf("got %+v, want alice's override", c)
+	}
+	steering := func(e *api.Event) bool { return e.Subject == "profileSteering/shop" }
+	body := string(must[api.DrillReport](t)(r.Decide.Drills.DrillReport(t.Context(), shop, "markdown", steering)).Body)
+	if strings.Count(body, "| alice | test |\n")-strings.Count(body, "decided | – | alice | test |\n") != 1 {
+		t.Errorf("got\n%s\nwant only the visible override", body)
+	}
+	if got := r.drillReport(t, pay).Changes; len(got) > 0 {
+		t.Errorf("got %+v, want no overrides of other services", got)
+	}
 }

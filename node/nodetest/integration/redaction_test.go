@@ -190,6 +190,8 @@ notifications:
   - {name: chat, type: Slack, secret: address}
   - {name: pager, type: PagerDuty, secret: pager, url: "http://ECHO/enqueue"}
   - {name: hook, type: Webhook, url: "http://RAW/{{word}}", secret: base64}
+playbooks:
+  - {name: leave, from: westus2, steps: [{call: {url: "http://ECHO/promote", secret: base64}}]}
 autoscale:
   - name: gateways
     notifications: [{webhooks: [{serviceUri: "http://ECHO/{{word}}"}]}]
@@ -275,6 +277,8 @@ func TestSecretsAreNeverShown(t *testing.T) {
 	for _, name := range []string{"chat", "pager", "hook"} {
 		o.call(http.MethodPost, "/v1/notifications/"+name+"/test", nil)
 	}
+	o.call(http.MethodPost, "/v1/playbooks/leave/failover", nil)
+	wait(t, "the playbook's call", func() bool { return strings.Contains(o.call(http.MethodGet, "/v1/drills", nil), `"stopped"`) })
 	var health struct{ Targets []struct{ ID string } }
 	get(t, s.Node, http.MethodGet, "/v1/health", &health)
 	for _, target := range health.Targets {
@@ -336,8 +340,8 @@ func TestEverySecretKeyIsPlanted(t *testing.T) {
 	t.Parallel()
 	schema := must[[]byte](t)(os.ReadFile("../../../configs/schema/service.json"))
 	keys := regexp.MustCompile(`"\w*[sS]ecret": *\{`).FindAll(schema, -1)
-	if len(keys) != 12 {
-		t.Errorf("got %d keys for secrets, want 12; add the new one to secretsDocument", len(keys))
+	if len(keys) != 13 {
+		t.Errorf("got %d keys for secrets, want 13; add the new one to secretsDocument", len(keys))
 	}
 }
 
@@ -406,6 +410,47 @@ func TestCommonSecretValuesChangeNoOutput(t *testing.T) {
 	for _, path := range []string{"/v1/profiles/payments", "/v1/plan/document", "/v1/resolve?name=payments"} {
 		if got := o.call(http.MethodGet, path, nil); strings.Contains(got, "***") || !strings.Contains(got, "192.0.2.1") {
 			t.Errorf("%s: got %s, want the profile with nothing masked", path, got)
+		}
+	}
+}
+
+// TestSignalQueriesAreNotShown has a credential in the URLs of signals. Unlike a secret, it is stored in plain text.
+func TestSignalQueriesAreNotShown(t *testing.T) {
+	t.Parallel()
+	const document = head + `
+locations: [{name: westus2, primary: true}, {name: westeurope}]
+profiles:
+  - name: shop
+    endpoints:
+      - {name: us, target: 127.0.0.1, location: westus2, alwaysServe: Enabled}
+      - {name: eu, target: 127.0.0.2, location: westeurope, alwaysServe: Enabled}
+playbooks: [{name: leave, from: westeurope, steps: [{approve: "Ready?"}, {move: [shop]}]}]
+`
+	s := startGatewayNode(t, newNodeDir(t, document), allowLoopback, func(*node.Options) {})
+	o := &outputs{t, s, map[string]string{}}
+	const query = `/up?query=up{job="shop"}&token=` + marker
+	host := newEchoServer(t).Listener.Addr().String()
+	signals := []api.DrillSignal{{Name: "status", URL: "http://" + host + query}, {Name: "error", URL: "https://" + host + query}}
+	for _, order := range []api.DrillOrder{{Location: "westeurope", For: "1h"}, {Playbook: "leave"}} {
+		order.Block, order.Abort, order.Force = signals, signals, true
+		var change api.Change
+		response := o.call(http.MethodPost, "/v1/drills", order)
+		if json.Unmarshal([]byte(response), &change) != nil || change.Object == "" {
+			t.Fatalf("starting the drill: got %s", response)
+		}
+		id := strings.TrimPrefix(change.Object, "drill/")
+		o.readAPI(id, "westeurope")
+		wait(t, "the abort", func() bool { return strings.Contains(o.call(http.MethodGet, "/v1/drills/"+id, nil), `"aborted"`) })
+		o.readAPI(id, "westeurope")
+		for _, format := range []string{"markdown", "html", "json"} {
+			if got := o.call(http.MethodGet, "/v1/drills/"+id+"/report?format="+format, nil); !strings.Contains(got, "/up") {
+				t.Errorf("the %s report of %s does not name the signal's URL:\n%s", format, id, got)
+			}
+		}
+	}
+	for source, text := range o.seen {
+		if i := strings.Index(text, marker); i >= 0 {
+			t.Errorf("%s shows the query: %s", source, text[max(0, i-300):i])
 		}
 	}
 }

@@ -234,7 +234,7 @@ func testScaleFailing(t *testing.T, c *regionSet, f *fleet) {
 	f.set(4, 0)
 	wait(t, "a later attempt", func() bool { return c.list[0].units(t, "westeurope").Units == 2 })
 	wait(t, "the event of the change", func() bool {
-		return hasEvent(c.list[0].Node, "location_scaled", "West Europe was scaled to 2 units (from 4) by alice")
+		return hasEvent(c.list[0].Node, "location_scaled", "westeurope was scaled to 2 units (from 4) by alice")
 	})
 }
 

@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -63,7 +64,7 @@ func TestRemovingWhatHasTraffic(t *testing.T) {
 	if !slices.Equal(dry.Answers.Gateway, []string{"- API page"}) || !strings.Contains(dry.Answers.Text, "- API page") {
 		t.Errorf("dry run: got %+v, want the API that is removed", dry.Answers)
 	}
-	if notes := strings.Join(dry.Notes, "\n"); !strings.Contains(notes, "would be held by "+catalogue.CheckLiveTraffic) {
+	if notes := fmt.Sprint(dry.Findings); !strings.Contains(notes, "would be held by "+catalogue.CheckLiveTraffic) {
 		t.Errorf("dry run: got notes %q, want the rule that would hold the plan", notes)
 	}
 	if _, err := without(operatorTerms(), idle, unasked); err != nil {

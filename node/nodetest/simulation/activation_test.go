@@ -14,7 +14,7 @@ import (
 // TestChangeThatWasUndoneInAPartitionIsNotReplayed sets and resets an override at an isolated witness. Either
 // override would move the service to the standby if the other nodes applied it for a moment.
 func TestChangeThatWasUndoneInAPartitionIsNotReplayed(t *testing.T) {
-	longtest.MarkUnlessRace(t)
+	longtest.SampleUnderRace(t)
 	disable := api.Switch{Object: "location/" + simLocations()[preferredRegion], Property: "disableGateway", Text: "true"}
 	activate := api.Switch{Object: "profileActivation/www", Property: "activeLocation", Text: simLocations()[standbyRegion]}
 	for _, tt := range []struct {
@@ -46,7 +46,7 @@ func TestChangeThatWasUndoneInAPartitionIsNotReplayed(t *testing.T) {
 // TestActivationWithoutMajority follows the runbook for a lost majority. The standby's clients arrive at one gateway
 // or at both.
 func TestActivationWithoutMajority(t *testing.T) {
-	longtest.MarkUnlessRace(t)
+	longtest.SampleUnderRace(t)
 	for network, uneven := range map[world.Network]bool{world.NoHairpin: true, world.IPv6Only: false} {
 		inActiveWorld(t, gatewayWorld(3, network), "", func(a *activeWorld) {
 			a.left[witnessRegion].Store(true)

@@ -80,7 +80,7 @@ func TestNoHTTPSRecordWithoutCertificate(t *testing.T) {
 }
 
 func TestStoppingGatewayWaitsForLateClients(t *testing.T) {
-	longtest.MarkUnlessRace(t)
+	longtest.SampleUnderRace(t)
 	const usual = worldGatewayTTL + 5*time.Second
 	for name, tt := range map[string]struct {
 		key             string

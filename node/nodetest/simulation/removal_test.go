@@ -13,7 +13,7 @@ import (
 )
 
 func TestRemovingALocationFailsNoRequest(t *testing.T) {
-	longtest.MarkUnlessRace(t)
+	longtest.SampleUnderRace(t)
 	inActiveWorldWith(t, gatewayWorld(3, world.NoHairpin), worldService{useAPI: true}, "", func(a *activeWorld) {
 		n, standby := a.serving(preferredRegion), simLocations()[standbyRegion]
 		remove := func(now bool) error {

@@ -100,7 +100,7 @@ func (m *machine) lists(other *machine, id cluster.NodeID) bool {
 }
 
 func TestCopiedDataDirectory(t *testing.T) {
-	longtest.MarkUnlessRace(t)
+	longtest.SampleUnderRace(t)
 	const (
 		running     = "running"
 		brieflyDown = "briefly down"

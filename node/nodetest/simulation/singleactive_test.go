@@ -188,6 +188,10 @@ func (a *activeWorld) send(region int, path string, timeout time.Duration) error
 var errNoConnection = errors.New("cannot connect to the gateway")
 
 func (c *worldCluster) sendToGateway(site worldSite, path string, post bool, timeout time.Duration) error {
+	return c.sendToService(site, worldName, path, post, timeout)
+}
+
+func (c *worldCluster) sendToService(site worldSite, host, path string, post bool, timeout time.Duration) error {
 	family := c.world.NodeFamily()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
@@ -202,7 +206,7 @@ func (c *worldCluster) sendToGateway(site worldSite, path string, post bool, tim
 	if post {
 		format = "POST %s HTTP/1.1\r\nHost: %s\r\nContent-Length: 5\r\n\r\norder"
 	}
-	_, _ = fmt.Fprintf(conn, format, path, worldName)
+	_, _ = fmt.Fprintf(conn, format, path, host)
 	res, err := http.ReadResponse(bufio.NewReader(conn), nil)
 	if err != nil {
 		return err
@@ -241,7 +245,7 @@ func (a *activeWorld) disablePreferred() (enable func()) {
 }
 
 func operatorOptions() api.ChangeOptions {
-	return api.ChangeOptions{By: "operator", Timeout: 15 * time.Second}
+	return api.ChangeOptions{By: "operator", Reason: "test", Timeout: 15 * time.Second}
 }
 
 // completed returns an error unless a change has taken effect.
@@ -266,12 +270,25 @@ func (a *activeWorld) switchBack() {
 	a.check(a.switchover(a.serving(standbyRegion), preferredRegion, false))
 }
 
+// expectActions checks that the timeline has events of some kinds, with their operator and reason.
+func (a *activeWorld) expectActions(kinds ...string) {
+	a.t.Helper()
+	all, err := a.serving(standbyRegion).Report.Timeline.Query(a.t.Context(), api.EventQuery{Profile: "www"})
+	a.check(err)
+	for _, kind := range kinds {
+		matches := func(e api.Event) bool { return e.Kind == kind && e.By == "operator" && e.Reason == "test" }
+		if !slices.ContainsFunc(all.Events, matches) {
+			a.t.Errorf("got %+v, want %s with its operator and reason", all.Events, kind)
+		}
+	}
+}
+
 func gatewayWorld(regions int, network world.Network) world.World {
 	return world.World{Gateways: true, Regions: regions, Network: network}
 }
 
 func TestSingleActivePlannedSwitchAndRollingRestart(t *testing.T) {
-	longtest.MarkUnlessRace(t)
+	longtest.SampleUnderRace(t)
 	for _, w := range []world.World{gatewayWorld(3, world.NoHairpin), gatewayWorld(2, world.IPv6Only)} {
 		inActiveWorld(t, w, "", func(a *activeWorld) {
 			a.writes.Store(true)
@@ -282,6 +299,7 @@ func TestSingleActivePlannedSwitchAndRollingRestart(t *testing.T) {
 			a.expectNoFailures("end of the override", 20*time.Second, "1")
 			a.switchBack()
 			a.expectNoFailures("switch back", 6*time.Second, "1?0")
+			a.expectActions(catalogue.LocationReleased, catalogue.Switchover)
 			for region := range w.Regions {
 				// A connection that is made just as the listener closes would be reset.
 				time.AfterFunc(worldGatewayTTL+4*time.Second, func() { a.left[region].Store(true) })
@@ -311,7 +329,7 @@ func (a *activeWorld) stopActive() time.Duration {
 // TestSingleActiveStopLeavesNoGap checks that long requests do not keep a stopping gateway from being
 // restarted or replaced while other requests wait for that.
 func TestSingleActiveStopLeavesNoGap(t *testing.T) {
-	longtest.MarkUnlessRace(t)
+	longtest.SampleUnderRace(t)
 	t.Run("slow request", func(t *testing.T) {
 		inActiveWorld(t, gatewayWorld(2, world.IPv6Only), "", func(a *activeWorld) {
 			a.tasks.Go(func() {
@@ -348,7 +366,7 @@ func TestSingleActiveStopLeavesNoGap(t *testing.T) {
 }
 
 func TestSingleActiveFollowsTheApplication(t *testing.T) {
-	longtest.MarkUnlessRace(t)
+	longtest.SampleUnderRace(t)
 	for _, w := range []world.World{gatewayWorld(3, world.IPv6Only), gatewayWorld(2, world.NoHairpin)} {
 		inActiveWorld(t, w, "failback: manual", func(a *activeWorld) {
 			for _, downtime := range []time.Duration{time.Second, 6 * time.Second, 9 * time.Second} {
@@ -382,7 +400,7 @@ func TestSingleActiveFollowsTheApplication(t *testing.T) {
 }
 
 func TestSingleActiveSurvivesTheLossOfARegion(t *testing.T) {
-	longtest.MarkUnlessRace(t)
+	longtest.SampleUnderRace(t)
 	for _, w := range []world.World{gatewayWorld(3, world.Peering), gatewayWorld(3, world.Flat)} {
 		inActiveWorld(t, w, "", func(a *activeWorld) {
 			a.inject(world.Dark, standbyRegion)
@@ -424,7 +442,7 @@ func (a *activeWorld) expectAdvice(region int, want string) {
 }
 
 func TestTwoLocationsWaitForAnOperator(t *testing.T) {
-	longtest.MarkUnlessRace(t)
+	longtest.SampleUnderRace(t)
 	inActiveWorld(t, gatewayWorld(2, world.Flat), "", func(a *activeWorld) {
 		a.partition(preferredRegion, standbyRegion)
 		a.expect("link cut", 40*time.Second, "0")
@@ -446,8 +464,25 @@ func TestTwoLocationsWaitForAnOperator(t *testing.T) {
 }
 
 // TestRivalActivationsStopTheService activates each side of a partition. The applications overlap until it heals.
+// The standby keeps a majority of the voters, but its replica may have fallen behind during the partition.
+func TestTwoLocationsDoNotMoveWhenAPartitionHeals(t *testing.T) {
+	longtest.SampleUnderRace(t)
+	w := gatewayWorld(2, world.Flat)
+	w.ExtraNodes = []int{standbyRegion}
+	inActiveWorld(t, w, "", func(a *activeWorld) {
+		a.start(w.Regions)
+		time.Sleep(worldSettling)
+		for _, length := range []time.Duration{15 * time.Second, 21500 * time.Millisecond, 43 * time.Second} {
+			a.partition(preferredRegion, standbyRegion)
+			a.expect("link cut", length, "0")
+			a.partition()
+			a.expect("repair", 30*time.Second, "0")
+		}
+	})
+}
+
 func TestRivalActivationsStopTheService(t *testing.T) {
-	longtest.MarkUnlessRace(t)
+	longtest.SampleUnderRace(t)
 	inActiveWorld(t, gatewayWorld(2, world.Flat), "", func(a *activeWorld) {
 		a.left[preferredRegion].Store(true)
 		a.left[standbyRegion].Store(true)
@@ -468,7 +503,7 @@ func TestRivalActivationsStopTheService(t *testing.T) {
 }
 
 func TestForgettingLostVotersStartsANewGroup(t *testing.T) {
-	longtest.MarkUnlessRace(t)
+	longtest.SampleUnderRace(t)
 	inActiveWorld(t, gatewayWorld(3, world.Flat), "", func(a *activeWorld) {
 		for _, region := range []int{witnessRegion, preferredRegion} {
 			a.kill(region)
@@ -493,7 +528,7 @@ func TestForgettingLostVotersStartsANewGroup(t *testing.T) {
 }
 
 func TestSingleActiveStartsAfreshAfterAPlanWithoutIt(t *testing.T) {
-	longtest.MarkUnlessRace(t)
+	longtest.SampleUnderRace(t)
 	inActiveWorld(t, gatewayWorld(3, world.Flat), "", func(a *activeWorld) {
 		a.left[preferredRegion].Store(true)
 		a.left[standbyRegion].Store(true)
@@ -515,7 +550,7 @@ func (a *activeWorld) addShop() {
 }
 
 func TestNewProfileMustNotStartAtTheStandbysOfAnother(t *testing.T) {
-	longtest.MarkUnlessRace(t)
+	longtest.SampleUnderRace(t)
 	inActiveWorld(t, gatewayWorld(3, world.Flat), "", func(a *activeWorld) {
 		a.disablePreferred()
 		a.expect("failover", 10*time.Second, "0?1")
@@ -526,7 +561,7 @@ func TestNewProfileMustNotStartAtTheStandbysOfAnother(t *testing.T) {
 }
 
 func TestSingleActiveInPartitions(t *testing.T) {
-	longtest.MarkUnlessRace(t)
+	longtest.SampleUnderRace(t)
 	inActiveWorld(t, gatewayWorld(3, world.Hairpin), "failback: auto", func(a *activeWorld) {
 		a.partition(preferredRegion, standbyRegion)
 		a.expect("link cut", 25*time.Second, "0")
@@ -544,7 +579,7 @@ func TestSingleActiveInPartitions(t *testing.T) {
 }
 
 func TestSingleActiveRebuiltNodeVotes(t *testing.T) {
-	longtest.MarkUnlessRace(t)
+	longtest.SampleUnderRace(t)
 	inActiveWorld(t, gatewayWorld(3, world.Flat), "", func(a *activeWorld) {
 		for _, region := range []int{witnessRegion, standbyRegion} {
 			a.kill(region)
@@ -558,7 +593,7 @@ func TestSingleActiveRebuiltNodeVotes(t *testing.T) {
 }
 
 func TestRebuiltLocationsWaitForTheWitness(t *testing.T) {
-	longtest.MarkUnlessRace(t)
+	longtest.SampleUnderRace(t)
 	inActiveWorld(t, gatewayWorld(3, world.Flat), "", func(a *activeWorld) {
 		a.kill(preferredRegion)
 		a.expect("crash", 20*time.Second, "0?1")
@@ -576,7 +611,7 @@ func TestRebuiltLocationsWaitForTheWitness(t *testing.T) {
 }
 
 func TestRestoredClusterWaitsForAnOperator(t *testing.T) {
-	longtest.MarkUnlessRace(t)
+	longtest.SampleUnderRace(t)
 	inActiveWorld(t, gatewayWorld(3, world.Flat), "", func(a *activeWorld) {
 		a.check(a.activate(a.serving(standbyRegion), preferredRegion))
 		archive, err := takeBackup(a.t.Context(), a.nodes[standbyRegion].node)
@@ -638,7 +673,7 @@ func TestSingleActiveWithoutGateways(t *testing.T) {
 // TestSilentStandbyBarelyDelaysRequests checks the wait for one connection attempt, which only the
 // first request after a pause in all traffic has.
 func TestSilentStandbyBarelyDelaysRequests(t *testing.T) {
-	longtest.MarkUnlessRace(t)
+	longtest.SampleUnderRace(t)
 	for name, silence := range map[string]func(*activeWorld){
 		"dark": func(a *activeWorld) { a.inject(world.Dark, standbyRegion) },
 		"hung": func(a *activeWorld) {
@@ -672,7 +707,7 @@ func TestSilentStandbyBarelyDelaysRequests(t *testing.T) {
 }
 
 func TestNoWitnessIsReported(t *testing.T) {
-	longtest.MarkUnlessRace(t)
+	longtest.SampleUnderRace(t)
 	for regions, want := range map[int]bool{2: true, 3: false} {
 		inActiveWorld(t, gatewayWorld(regions, world.NoHairpin), "", func(a *activeWorld) {
 			n := a.serving(preferredRegion)

@@ -20,7 +20,7 @@ import (
 // TestTables is the conformance test of replicated state. It runs every table that a node
 // declares through the same faults, and derives the expected results from the declaration.
 func TestTables(t *testing.T) {
-	longtest.MarkUnlessRace(t)
+	longtest.SampleUnderRace(t)
 	for _, table := range declaredTables(t) {
 		for name, scenario := range map[string]func(c *tableCluster, a, b *tableNode){
 			"restart": tableRestart, "partition": tablePartition, "wrong clock": tableWrongClock,

@@ -25,7 +25,7 @@ func sampleRecord(t *testing.T, kind cluster.Kind, author *replica.Set) cluster.
 	sealed := secret.Delete("name", secret.Origin{Version: 1, At: time.Now(), Author: id})
 	d := cluster.Draft{Key: id, Version: cluster.Version{Major: 1}, Body: []byte("{}")}
 	switch kind {
-	case "report", "row", "purge", "access":
+	case "report", "row", "purge", "access", "playbook":
 	case "former":
 		d.Key = strings.Repeat("0", len(id))
 	case "jwtkeys":

@@ -45,6 +45,7 @@ type worldCluster struct {
 
 	editNodeFile  func(region int, text string) string // may be nil
 	editSystem    func(machine int, s *base.System)    // may be nil
+	beforeStart   func(*node.Node)                     // may be nil
 	atlasLoadTime time.Duration                        // for nodes that start from now on
 
 	appConnections             atomic.Int64 // accepted by all applications
@@ -127,6 +128,9 @@ func (c *worldCluster) start(machine int) {
 		o.Logger = slog.New(slog.NewTextHandler(&c.log, nil)).With("node", site.name)
 	}
 	p.node = must[*node.Node](c.t)(node.New(o))
+	if c.beforeStart != nil {
+		c.beforeStart(p.node)
+	}
 	c.nodes[machine] = p
 	p.started = make(chan struct{})
 	c.tasks.Go(func() {

@@ -3,7 +3,7 @@ package latency
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"meridian/node/base/scrape"
+	"meridian/internal/scrape"
 )
 
 // newGauges exports the state of this node's table.

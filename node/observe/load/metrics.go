@@ -4,7 +4,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"meridian/internal/autoscale"
-	"meridian/node/base/scrape"
+	"meridian/internal/scrape"
 )
 
 // newCollector exports the load metrics of this node's gateway that the gateway does not

@@ -275,3 +275,31 @@ func TestChainWithoutEntriesIsNotVerified(t *testing.T) {
 		t.Errorf("got %q, want the entry and a missing chain", n.view())
 	}
 }
+
+// TestFilters also checks that no filter hides the number of skipped requests.
+func TestFilters(t *testing.T) {
+	n := newNode(t)
+	for _, e := range []api.AuditEntry{
+		{Principal: "token:ci", Operation: "putPlan", Reason: "1"},
+		{Principal: "token:ci-2", Operation: "freeze", Reason: "2"},
+		{Principal: "user:ci", Operation: "freeze", Reason: "3"},
+	} {
+		e.At = time.Now()
+		n.opts.Log.Append(e)
+		n.opts.Log.Skip()
+	}
+	for q, want := range map[api.AuditQuery]string{
+		{Caller: "ci"}: "13", {Caller: "token:ci"}: "1", {Caller: "token"}: "",
+		{Operation: "putplan"}: "1", {Operation: "freeze", Caller: "ci"}: "3", {Operation: "thaw"}: "",
+	} {
+		q.Limit = 10
+		page, got := n.list(q), ""
+		for _, e := range page.Entries {
+			got += e.Reason
+		}
+		const note = "node a skipped 3 rejected requests in this period because of rate limiting"
+		if got != want || !slices.Contains(page.Notes, note) {
+			t.Errorf("%+v: got %q and %q, want %q and %q", q, got, page.Notes, want, note)
+		}
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
+	"strings"
 	"sync"
 	"time"
 
@@ -20,7 +21,21 @@ type summary struct {
 	segment        segmentlog.Segment
 	chains         chains
 	oldest, newest time.Time       // of the entries
-	callers        map[string]bool // principals and subjects; empty if there are no entries
+	callers        map[string]bool // see callerNames; empty if there are no entries
+	operations     map[string]bool // in lower case
+	skips          []skip
+}
+
+// skip is the number of rejected requests that a node did not log before an entry.
+type skip struct {
+	at    time.Time
+	count uint64
+}
+
+// callerNames returns the names by which a query finds the caller of an entry.
+func callerNames(e *api.AuditEntry) []string {
+	_, withoutPrefix, _ := strings.Cut(e.Principal, ":")
+	return []string{"", e.Principal, withoutPrefix, e.Subject}
 }
 
 // index caches the summary of each segment.
@@ -67,7 +82,7 @@ func (x *index) read(ctx context.Context, segment segmentlog.Segment, visit func
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	s := &summary{segment: segment, chains: chains{}, callers: map[string]bool{}}
+	s := &summary{segment: segment, chains: chains{}, callers: map[string]bool{}, operations: map[string]bool{}}
 	records, err := x.log.Read(segment.ID)
 	if errors.Is(err, fs.ErrNotExist) { // deleted meanwhile
 		return s, nil
@@ -103,6 +118,9 @@ func (s *summary) add(c *chain, r record) *api.AuditEntry {
 		return nil
 	}
 	if e.Seq > 0 { // otherwise its node could not write it
+		if e.Skipped > 0 && !c.contains(&e) {
+			s.skips = append(s.skips, skip{e.At, e.Skipped})
+		}
 		c.add(&e)
 	}
 	if len(s.callers) == 0 || e.At.Before(s.oldest) {
@@ -111,6 +129,9 @@ func (s *summary) add(c *chain, r record) *api.AuditEntry {
 	if e.At.After(s.newest) {
 		s.newest = e.At
 	}
-	s.callers[e.Principal], s.callers[e.Subject] = true, true
+	for _, name := range callerNames(&e) {
+		s.callers[name] = true
+	}
+	s.operations[strings.ToLower(e.Operation)] = true
 	return &e
 }

@@ -60,6 +60,7 @@ func (c *Copies) query(ctx context.Context, p *page) (out api.ClusterAudit, _ er
 			out.Notes = append(out.Notes, fmt.Sprintf("node %s %s", n.Name, reason))
 		}
 	}
+	out.Notes = append(out.Notes, c.skipNotes(p, summaries, out.Head)...)
 	if len(out.Nodes) == 0 {
 		out.Notes = append(out.Notes, fmt.Sprintf("no current or former node has the name %q", p.query.Node))
 	}
@@ -68,6 +69,27 @@ func (c *Copies) query(ctx context.Context, p *page) (out api.ClusterAudit, _ er
 			fmt.Sprintf("node %s cannot store new copies on its disk; ask another node", c.opts.Node))
 	}
 	return out, nil
+}
+
+// skipNotes counts the rejected requests that were not logged in the period that a page covers. Their
+// callers and operations are unknown, so those filters do not apply.
+func (c *Copies) skipNotes(p *page, summaries []*summary, own api.AuditHead) (notes []string) {
+	counts := map[string]uint64{}
+	if own.Skipped > 0 && p.covers(time.Now()) && slices.Contains([]string{"", c.opts.Node}, p.query.Node) {
+		counts[c.opts.Node] = own.Skipped
+	}
+	for _, s := range summaries {
+		for _, k := range s.skips {
+			if p.covers(k.at) {
+				counts[s.segment.Author] += k.count
+			}
+		}
+	}
+	for _, node := range slices.Sorted(maps.Keys(counts)) {
+		notes = append(notes, fmt.Sprintf("node %s skipped %s in this period because of rate limiting",
+			node, api.Counted(counts[node], "rejected request")))
+	}
+	return notes
 }
 
 // nodes lists the known nodes and those that have a chain. If only is set, it omits the others.
@@ -113,6 +135,7 @@ type page struct {
 }
 
 func newPage(q api.AuditQuery) (*page, error) {
+	q.Operation = strings.ToLower(q.Operation)
 	if !q.Until.IsZero() && q.Since.After(q.Until) {
 		return nil, api.Errorf(api.Invalid, "since (%s) must not be after until (%s)",
 			q.Since.Format(time.RFC3339), q.Until.Format(time.RFC3339))
@@ -145,11 +168,18 @@ func (p *page) overlaps(from, to time.Time) bool {
 	return !to.Before(p.query.Since) && (p.query.Until.IsZero() || !from.After(p.query.Until))
 }
 
+// covers reports whether a time is in the period of the query, and not in that of an older page.
+func (p *page) covers(at time.Time) bool {
+	older := len(p.entries) > p.query.Limit && at.Before(p.entries[p.query.Limit-1].At)
+	return !older && p.overlaps(at, at) && (p.before == nil || at.Before(p.before.At))
+}
+
 // fill reads the segments that can contribute to the page, and updates their summaries.
 func (p *page) fill(ctx context.Context, x *index, summaries []*summary) (err error) {
 	var candidates []int
 	for i, s := range summaries {
-		if p.overlaps(s.oldest, s.newest) && (p.query.Caller == "" || s.callers[p.query.Caller]) {
+		byOperation := p.query.Operation == "" || s.operations[p.query.Operation]
+		if p.overlaps(s.oldest, s.newest) && s.callers[p.query.Caller] && byOperation {
 			candidates = append(candidates, i)
 		}
 	}
@@ -181,8 +211,10 @@ func sameEntry(a, b copiedEntry) bool {
 }
 
 func (p *page) add(e copiedEntry) {
-	byCaller := slices.Contains([]string{"", e.Principal, e.Subject}, p.query.Caller)
-	if byCaller && p.overlaps(e.At, e.At) && (p.before == nil || compareEntries(e.AuditEntry, p.before) < 0) {
+	byCaller := slices.Contains(callerNames(e.AuditEntry), p.query.Caller)
+	byOperation := p.query.Operation == "" || strings.EqualFold(e.Operation, p.query.Operation)
+	beforeCursor := p.before == nil || compareEntries(e.AuditEntry, p.before) < 0
+	if byCaller && byOperation && beforeCursor && p.overlaps(e.At, e.At) {
 		p.entries = append(p.entries, e)
 	}
 }

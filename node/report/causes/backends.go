@@ -1,7 +1,6 @@
 package causes
 
 import (
-	"slices"
 	"strings"
 
 	"meridian/admin/api"
@@ -17,7 +16,7 @@ type failedBackend struct {
 
 // findBackends assigns a cause to each backend that has a problem.
 func (g *grouping) findBackends(problems []api.Problem, profilesOf func(name string) []string) {
-	g.backends = map[string]*failedBackend{}
+	g.backends, g.firstFailed = map[string]*failedBackend{}, map[backendUse]int{}
 	for i := range problems {
 		if name, ok := strings.CutPrefix(problems[i].Subject, "backend/"); ok && isSerious(&problems[i]) {
 			g.backends[strings.ToLower(name)] = &failedBackend{cause: api.CauseID(api.CauseBackend, name)}
@@ -47,9 +46,29 @@ func (g *grouping) findBackends(problems []api.Problem, profilesOf func(name str
 		case len(b.profiles) == 1:
 			b.cause = api.CauseID(api.CauseService, b.profiles[0])
 		}
-		g.failedBackends = append(g.failedBackends, b)
+		g.addFailedBackend(b)
 	}
 	g.blameBackends()
+}
+
+// backendUse is a profile and a location in which it can use a backend. An empty field stands for any.
+type backendUse struct {
+	profile  string
+	location routing.LocationName
+}
+
+func (g *grouping) addFailedBackend(b *failedBackend) {
+	profiles := b.profiles
+	if profiles == nil {
+		profiles = []string{""}
+	}
+	for _, profile := range profiles {
+		use := backendUse{profile, b.location}
+		if _, known := g.firstFailed[use]; !known {
+			g.firstFailed[use] = len(g.failedBackends)
+		}
+	}
+	g.failedBackends = append(g.failedBackends, b)
 }
 
 // blameBackends passes the cause of a backend on to the checks that its services make of the gateways.
@@ -67,32 +86,25 @@ func (g *grouping) blameBackends() {
 
 // backendCause returns the cause of a failed backend that a profile may use in a location, or "".
 func (g *grouping) backendCause(profile string, at routing.LocationName) string {
-	for _, b := range g.failedBackends {
-		if (b.location == at || b.location == "") && (b.profiles == nil || slices.Contains(b.profiles, profile)) {
-			return b.cause
+	first := len(g.failedBackends)
+	for _, use := range []backendUse{{profile, at}, {profile, ""}, {"", at}, {"", ""}} {
+		if i, failed := g.firstFailed[use]; failed {
+			first = min(first, i)
 		}
 	}
-	return ""
+	if first == len(g.failedBackends) {
+		return ""
+	}
+	return g.failedBackends[first].cause
 }
 
 // poolCause returns the narrowest cause among the members of a pool, or "". The members in a lost
 // location would not have emptied it alone.
 func (g *grouping) poolCause(name string) (cause string) {
-	for _, member := range g.membersOf(name) {
-		if b := g.backends[strings.ToLower(member)]; b != nil {
+	for _, member := range g.MembersOf(name) {
+		if b := g.backends[strings.ToLower(member.Backend)]; b != nil {
 			cause = narrower(cause, b.cause)
 		}
 	}
 	return cause
-}
-
-func (g *grouping) membersOf(pool string) (names []string) {
-	for i := range g.Service.Pools {
-		if p := &g.Service.Pools[i]; strings.EqualFold(p.Name, pool) {
-			for _, member := range p.Members {
-				names = append(names, member.Backend)
-			}
-		}
-	}
-	return names
 }

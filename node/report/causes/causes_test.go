@@ -93,6 +93,7 @@ func textsOf(causes []api.Cause) (texts []string) {
 
 func TestCauses(t *testing.T) {
 	const unchecked = "and 1 did not move because it has no health check."
+	const sentTo = " Clients are now sent to "
 	l := nodetest.Live(t, document(20))
 	for name, tt := range map[string]struct {
 		scene
@@ -103,16 +104,16 @@ func TestCauses(t *testing.T) {
 				return r == "japaneast" || r == "westeurope" && s > 0 || r == "westus2" && s == 0
 			}, []string{"japaneast"}},
 			[]string{
-				"Japan East is unreachable. 20 services moved, " + unchecked,
-				"the address 192.0.2.1 in West Europe is down. 19 services moved, " + unchecked,
-				"s0 is down in West US 2. 1 service moved.",
+				"japaneast is unreachable. 20 services moved, " + unchecked + sentTo + "westeurope and westus2.",
+				"the address 192.0.2.1 in westeurope is down. 19 services moved, " + unchecked + sentTo + "westus2.",
+				"s0 is down in westus2. 1 service moved." + sentTo + "westeurope.",
 			},
 		},
 		"seen from a node that is cut off": {
 			scene{func(_ int, r string) bool { return r != "japaneast" }, []string{"westus2", "westeurope"}},
 			[]string{
-				"West US 2 is unreachable from Japan East. In this node's view, 20 services moved, " + unchecked,
-				"West Europe is unreachable from Japan East. In this node's view, 20 services moved, " + unchecked,
+				"westus2 is unreachable from japaneast. In this node's view, 20 services moved, " + unchecked + sentTo + "japaneast.",
+				"westeurope is unreachable from japaneast. In this node's view, 20 services moved, " + unchecked + sentTo + "japaneast.",
 			},
 		},
 		"a node alone": {
@@ -121,23 +122,26 @@ func TestCauses(t *testing.T) {
 		},
 		"a node and a service in its location": {
 			scene{func(s int, r string) bool { return s == 3 && r == "japaneast" }, []string{"japaneast"}},
-			[]string{"s3 is down in Japan East. 1 service moved.", "japaneast-1 is silent"},
+			[]string{"s3 is down in japaneast. 1 service moved." + sentTo + "westeurope and westus2.", "japaneast-1 is silent"},
 		},
 		"two services behind a working load balancer": {
 			scene{down: func(s int, r string) bool { return (s == 1 || s == 2) && r == "westeurope" }},
-			[]string{"s1 is down in West Europe. 1 service moved.", "s2 is down in West Europe. 1 service moved."},
+			[]string{
+				"s1 is down in westeurope. 1 service moved." + sentTo + "japaneast and westus2.",
+				"s2 is down in westeurope. 1 service moved." + sentTo + "japaneast and westus2.",
+			},
 		},
 		"a service everywhere": {
 			scene{down: func(s int, _ string) bool { return s == 5 }},
-			[]string{"s5 is down in Japan East, West Europe, West US 2. 1 service has no healthy alternative."},
+			[]string{"s5 is down in japaneast, westeurope, westus2. 1 service has no healthy alternative."},
 		},
 		"part of a location": {
 			scene{down: func(s int, r string) bool { return s < 6 && r == "westus2" }},
-			[]string{"several services are down in West US 2. 6 services moved."},
+			[]string{"several services are down in westus2. 6 services moved." + sentTo + "japaneast and westeurope."},
 		},
 		"a location whose node reports": {
 			scene{down: func(_ int, r string) bool { return r == "westus2" }},
-			[]string{"West US 2 is down. 20 services moved, " + unchecked},
+			[]string{"westus2 is down. 20 services moved, " + unchecked + sentTo + "japaneast and westeurope."},
 		},
 	} {
 		got, _ := tt.group(l)
@@ -191,7 +195,7 @@ backends:
 		problems = append(problems, api.NewProblem(catalogue.BackendDown, "backend/"+name, "%s fails", name))
 	}
 	got := finderOf(nil).Group(l, problems)
-	want := []string{"the address 2001:db8::1 in West Europe is down.", "c-eu fails"}
+	want := []string{"the address 2001:db8::1 in westeurope is down.", "c-eu fails"}
 	if diff := cmp.Diff(want, textsOf(got)); diff != "" || got[0].Severity != catalogue.Critical {
 		t.Errorf("got %+v, want a critical cause first (-want +got)\n%s", got, diff)
 	}

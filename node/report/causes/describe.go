@@ -114,13 +114,9 @@ func (c *cause) began(floors []time.Time) *time.Time {
 // summarize describes a failure by its cause, instead of by one of its problems.
 func (g *grouping) summarize(c *cause) {
 	_, name, _ := strings.Cut(c.ID, "/")
-	var places []string
-	for _, at := range c.Locations {
-		places = append(places, g.DisplayName(routing.LocationName(at)))
-	}
 	in := ""
-	if len(places) > 0 {
-		in = " in " + configs.Listed(places)
+	if len(c.Locations) > 0 {
+		in = " in " + configs.Listed(c.Locations)
 	}
 	var silent time.Time
 	switch c.Failure = true; c.Kind {
@@ -153,7 +149,7 @@ func (g *grouping) summarize(c *cause) {
 }
 
 func (g *grouping) summarizeLocation(c *cause, at routing.LocationName) {
-	switch name := g.DisplayName(at); {
+	switch name := string(at); {
 	case g.Assess(at).Lost():
 		c.Summary = name + " is down in a drill"
 	case g.isSilent(at):
@@ -167,11 +163,11 @@ func (g *grouping) summarizeLocation(c *cause, at routing.LocationName) {
 	}
 }
 
-// ownSide returns the display names of the locations whose nodes report.
+// ownSide returns the locations whose nodes report.
 func (g *grouping) ownSide() (names []string) {
 	for _, n := range g.nodes {
 		if n.Silent.IsZero() {
-			names = append(names, g.DisplayName(n.Location))
+			names = append(names, string(n.Location))
 		}
 	}
 	slices.Sort(names)

@@ -70,11 +70,33 @@ func (g *grouping) addEffects(byID map[string]*cause) {
 		}
 		for causeID, affected := range endpoints {
 			if c := byID[causeID]; c != nil {
-				name := string(g.Service.Plan.Profiles[id].Name)
-				c.Services = append(c.Services, api.AffectedService{Profile: name, Effect: g.effectOn(id, affected)})
+				s := api.AffectedService{Profile: string(g.Service.Plan.Profiles[id].Name), Effect: g.effectOn(id, affected)}
+				if s.Effect == api.EffectMoved {
+					s.SentTo = g.destinations(id)
+				}
+				c.Services = append(c.Services, s)
 			}
 		}
 	}
+}
+
+// destinations returns api.AffectedService.SentTo.
+func (g *grouping) destinations(service routing.ProfileID) (names []string) {
+	plan := g.Structure.Plan()
+	for _, answer := range g.Snapshot.PossibleAnswers(service, false) {
+		set := g.Snapshot.Set(answer)
+		if set.Location != routing.NoLocation {
+			names = append(names, string(plan.Locations[set.Location].Name))
+			continue
+		}
+		for _, id := range set.Endpoints {
+			profile, i := g.Structure.Endpoint(id)
+			endpoint := string(plan.Profiles[profile].Name) + "/" + string(plan.Profiles[profile].Endpoints[i].Name)
+			names = append(names, cmp.Or(string(g.LocationNear(id)), endpoint))
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 // effectOn says what has become of the clients of a service whose endpoints are affected.

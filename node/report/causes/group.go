@@ -18,6 +18,7 @@ type grouping struct {
 	*failures
 	backends       map[string]*failedBackend // by name in lower case
 	failedBackends []*failedBackend          // in the order of the document
+	firstFailed    map[backendUse]int        // index into failedBackends
 	hits           map[routing.ProfileID][]hit
 }
 

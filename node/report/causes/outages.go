@@ -107,8 +107,8 @@ func (g *grouping) partsOf(p *api.Problem) (subjects []string) {
 	}
 	for _, name := range backends {
 		subjects = append(subjects, "backend/"+name, "pool/"+name)
-		for _, member := range g.membersOf(name) {
-			subjects = append(subjects, "backend/"+member)
+		for _, member := range g.MembersOf(name) {
+			subjects = append(subjects, "backend/"+member.Backend)
 		}
 	}
 	return subjects

@@ -19,17 +19,17 @@ type Gateway interface {
 func (r *Recorder) readCounters(l *snapshot.Live) (increase counts) {
 	var now counts
 	c := r.opts.Gateway.Counts()
-	here, relayed := c.Outcomes[stats.OutcomeHere], c.Outcomes[stats.OutcomeRelayed]
+	all := c.AllProfiles()
 	now.add(totalTable, "", requests, c.Clients.Requests)
 	if c.Clients.Requests > 0 { // the requests in flight include health checks
 		now.add(totalTable, "", started, max(c.Clients.Requests+uint64(max(0, c.InFlight-c.InFlightForPeers)), r.counters[totalTable][key{"", started}]))
 	}
-	now.addFailures(totalTable, "", c.Clients, here.Errors+relayed.Errors)
+	now.addFailures(totalTable, "", &all)
 	now.addAnswers(totalTable, "", l.View.LocationAnswers())
 	if maps.Equal(now[totalTable], r.counters[totalTable]) {
 		return increase
 	}
-	for i, n := range here.Latency.Plus(relayed.Latency).Buckets {
+	for i, n := range all.Latency.Buckets {
 		const merged = 4 // leaves two buckets for each power of two
 		now.add(latencyTable, "", strconv.FormatInt(stats.BucketStart((i/merged+1)*merged).Milliseconds()+1, 10), n)
 	}
@@ -39,7 +39,7 @@ func (r *Recorder) readCounters(l *snapshot.Live) (increase counts) {
 		own := r.opts.Gateway.ProfileCounts(p.Name, false)
 		now.add(profileTable, string(p.Name), requests, own.Requests)
 		now.addAnswers(profileTable, string(p.Name), l.View.ProfileAnswers(id))
-		now.addFailures(failureTable, string(p.Name), own.ClientCounts, own.Errors)
+		now.addFailures(failureTable, string(p.Name), &own)
 		r.header.TTL = max(r.header.TTL, p.TTL)
 	}
 	for table, values := range now {
@@ -55,8 +55,8 @@ func (r *Recorder) readCounters(l *snapshot.Live) (increase counts) {
 	return increase
 }
 
-func (c *counts) addFailures(table int, row string, clients stats.ClientCounts, errors uint64) {
-	c.add(table, row, failed, errors+clients.Refused+clients.Abandoned)
+func (c *counts) addFailures(table int, row string, clients *stats.ProfileCounts) {
+	c.add(table, row, failed, clients.Errors+clients.Refused+clients.Abandoned)
 	c.add(table, row, abandoned, clients.Abandoned)
 }
 

@@ -390,3 +390,27 @@ func TestSlowStartIsNoFault(t *testing.T) {
 		t.Errorf("got %q, want %s", got, want)
 	}
 }
+
+func TestRemovalEndsFaults(t *testing.T) {
+	var events []api.Event
+	add := func(kind, subject string, nodes ...string) {
+		events = append(events, api.Event{At: time.Unix(int64(1+len(events)), 0), Kind: kind, Subject: subject, Nodes: nodes})
+	}
+	add("backend_outlier", "backend/canary", "a")
+	add("backend_down", "backend/seen-by-one", "a")
+	add("backend_down", "backend/seen-by-two", "a", "b")
+	add("target_down", "target/shop/us", "a")
+	add("removed_from_plan", "backend/canary")
+	add("removed_from_plan", "node/a")
+	add("removed_from_plan", "node/b")
+	add("backend_outlier", "backend/canary", "c")
+	var h drill.History
+	addEvents(&h, events, nil)
+	var got []drill.Stamp
+	for _, f := range h.Faults {
+		got = append(got, f.Ended)
+	}
+	if want := []drill.Stamp{5000, 6000, 7000, 0, 0}; fmt.Sprint(got) != fmt.Sprint(want) {
+		t.Errorf("got the ends %v, want %v", got, want)
+	}
+}

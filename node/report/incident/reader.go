@@ -72,6 +72,7 @@ func run[T any](ctx context.Context, r *Reader, in api.TrafficQuery, answer func
 			profiles: map[string]bool{"": true}, locations: map[routing.LocationName]bool{"": true},
 		}
 		r.refresh(ctx, q)
+		r.noteNesting(q, in.Profile)
 		out, err = answer(q)
 		if err = cmp.Or(err, q.err, ctx.Err()); err != nil {
 			return out, err
@@ -95,6 +96,15 @@ func (r *Reader) refresh(ctx context.Context, q *query) {
 	}
 }
 
+// noteNesting explains why a nested profile has no counts.
+func (r *Reader) noteNesting(q *query, profile string) {
+	if l := r.opts.Live(); l != nil {
+		if id, known := l.Structure.ProfileID(routing.ProfileName(profile)); known && !l.IsService(id) {
+			q.note("Profile %s is part of another profile, for which its traffic is counted.", profile)
+		}
+	}
+}
+
 // checkNames rejects names that are in neither the records nor the plan, because a mistyped name
 // would look like a period without failures.
 func (r *Reader) checkNames(q *query, profile string, location routing.LocationName) error {
@@ -102,10 +112,8 @@ func (r *Reader) checkNames(q *query, profile string, location routing.LocationN
 	if l == nil {
 		return nil
 	}
-	if id, known := l.Structure.ProfileID(routing.ProfileName(profile)); !q.profiles[profile] && !known {
+	if _, known := l.Structure.ProfileID(routing.ProfileName(profile)); !q.profiles[profile] && !known {
 		return api.Errorf(api.NotFound, "profile %q does not exist, and had no traffic in this period", profile)
-	} else if !q.profiles[profile] && !l.IsService(id) {
-		return api.Errorf(api.Invalid, "profile %q is part of another profile, for which its traffic is counted", profile)
 	}
 	if _, known := l.Structure.LocationID(location); !known && !q.locations[location] {
 		return api.Errorf(api.NotFound, "location %q does not exist, and had no nodes in this period", location)

@@ -19,12 +19,30 @@ const (
 )
 
 // IncidentReport describes the incidents of a period in a format: json, markdown or html.
-func (r *Reader) IncidentReport(ctx context.Context, in api.TrafficQuery, format string) (api.DrillReport, error) {
-	return run(ctx, r, in, func(q *query) (out api.DrillReport, err error) {
+func (r *Reader) IncidentReport(ctx context.Context, in api.TrafficQuery, format string) (out api.DrillReport, err error) {
+	found := make(chan *drill.IncidentReport, 1) // the query can outlive this call
+	notes, err := r.examine(ctx, in, func(h *drill.History) { found <- drill.NewIncidentReport(h) })
+	if err != nil {
+		return out, err
+	}
+	report := <-found
+	report.Notes = slices.Concat(notes, report.Notes)
+	out.ContentType, out.Body, err = report.Render(format)
+	return out, err
+}
+
+// History passes the traffic and the events of a period to read, and returns notes on their limits.
+// If it returns an error, read may still be running.
+func (r *Reader) History(ctx context.Context, since, until time.Time, read func(*drill.History)) ([]string, error) {
+	return r.examine(ctx, api.TrafficQuery{Since: since, Until: until}, read)
+}
+
+func (r *Reader) examine(ctx context.Context, in api.TrafficQuery, read func(*drill.History)) ([]string, error) {
+	return run(ctx, r, in, func(q *query) ([]string, error) {
 		wide := q.period.WithContext()
 		events, err := r.opts.Events(ctx, api.EventQuery{Since: wide.From.Time(), Until: wide.To.Time(), Profile: in.Profile, Limit: maxEvents})
 		if err != nil {
-			return out, err
+			return nil, err
 		}
 		if events.More && len(events.Events) > 0 {
 			q.note("Faults before %s are missing, because the period has too many events. Choose a shorter period or a profile.", drill.StampOf(events.Events[0].At))
@@ -35,13 +53,11 @@ func (r *Reader) IncidentReport(ctx context.Context, in api.TrafficQuery, format
 		}
 		addEvents(h, events.Events, in.Visible)
 		describeServices(h, events.Events)
-		report := drill.NewIncidentReport(h)
-		report.Notes = slices.Concat(q.notes, report.Notes)
+		read(h)
 		for _, note := range events.Notes {
-			report.Notes = append(report.Notes, "Events: "+note+".")
+			q.note("Events: %s.", note)
 		}
-		out.ContentType, out.Body, err = report.Render(format)
-		return out, err
+		return q.notes, nil
 	})
 }
 
@@ -60,33 +76,62 @@ func (q *query) recording(ctx context.Context, p drill.Period, profile string) *
 
 // addEvents converts the timeline, and pairs the events that begin and end faults.
 func addEvents(h *drill.History, events []api.Event, visible func(*api.Event) bool) {
-	type ending struct{ kind, subject string }
-	open := map[ending][]int{} // indexes of h.Faults
+	open := openFaults{}
 	for _, e := range events {
 		f := faultOf(&e)
 		f.Hidden = visible != nil && !visible(&e)
 		kind := catalogue.EventOf(e.Kind)
-		begins := kind.IsFault() && !neverReached(&e)
-		open[ending{e.Kind, e.Subject}] = slices.DeleteFunc(open[ending{e.Kind, e.Subject}], func(i int) bool {
-			if begun := &h.Faults[i]; begun.Ended == 0 && !e.OwnView && shareLocation(begun.Locations, f.Locations) {
-				begun.Ended = f.At
-			}
-			return h.Faults[i].Ended != 0
-		})
-		switch {
+		switch begins := kind.IsFault() && !neverReached(&e); {
 		case begins && e.OwnView:
 			h.OwnViews = append(h.OwnViews, f)
 		case begins:
-			for _, end := range kind.EndedBy {
-				open[ending{end, e.Subject}] = append(open[ending{end, e.Subject}], len(h.Faults))
-			}
+			open[e.Subject] = append(open[e.Subject], &openFault{len(h.Faults), kind, slices.Clone(e.Nodes)})
 			h.Faults = append(h.Faults, f)
+		case !e.OwnView:
+			open.end(h.Faults, e.Kind, &f)
 		}
 		if !f.Hidden && !e.OwnView && (h.Location == "" || shareLocation(f.Locations, []routing.LocationName{h.Location})) {
 			h.Events = append(h.Events, eventOf(&e, &f))
 		}
 	}
 	h.Faults = slices.DeleteFunc(h.Faults, isSlowStart)
+}
+
+// openFaults holds the faults that have not ended, by subject.
+type openFaults map[string][]*openFault
+
+type openFault struct {
+	index     int // in History.Faults
+	kind      catalogue.Event
+	observers []string // the nodes that saw it, and can still see it end
+}
+
+// end ends the faults that an event resolves. Each gateway judges backends for itself, so the fault of a
+// backend also ends when the last gateway that saw it is removed.
+func (open openFaults) end(faults []drill.Fault, kind string, event *drill.Fault) {
+	endIf := func(subject string, ends func(*openFault) bool) {
+		open[subject] = slices.DeleteFunc(open[subject], func(o *openFault) bool {
+			if ends(o) {
+				faults[o.index].Ended = event.At
+			}
+			return faults[o.index].Ended != 0
+		})
+	}
+	isRemoval := kind == catalogue.RemovedFromPlan
+	endIf(event.Subject, func(o *openFault) bool {
+		return isRemoval || o.kind.EndsWith(kind) && shareLocation(faults[o.index].Locations, event.Locations)
+	})
+	node, isNode := strings.CutPrefix(event.Subject, "node/")
+	if !isRemoval || !isNode {
+		return
+	}
+	for subject := range open {
+		endIf(subject, func(o *openFault) bool {
+			wasLast := slices.Equal(o.observers, []string{node})
+			o.observers = slices.DeleteFunc(o.observers, func(name string) bool { return name == node })
+			return wasLast && strings.HasPrefix(subject, "backend/")
+		})
+	}
 }
 
 // neverReached reports whether an event is about a backend that may be private to another region.
@@ -139,7 +184,7 @@ func faultOf(e *api.Event) drill.Fault {
 	f := drill.Fault{
 		At: drill.StampOf(e.At), Subject: e.Subject, Text: e.Text, Nodes: e.Nodes,
 		Down: down && len(e.Profiles) == 0, ChangesDNS: catalogue.EventOf(e.Kind).MovesClients,
-		Cause: e.Cause, Address: e.Address, Profiles: e.Profiles, Services: e.Services,
+		Cause: e.Cause, Address: e.Address, Profiles: e.Profiles, Services: e.Services, Planned: e.Planned,
 	}
 	if e.Began != nil {
 		f.Began = drill.StampOf(*e.Began)

@@ -137,9 +137,13 @@ func (m *record) drillChanges(s *observation) (out []Notice) {
 			continue
 		}
 		m.Drills[d.ID] = is
+		text := drillText(d, is)
+		for _, f := range d.Findings {
+			text += "; " + f.Text
+		}
 		out = append(out, Notice{
 			Event: configs.AboutDrills, Kind: "drill_" + is, Severity: info, Subject: "drill/" + d.ID, Location: d.Location,
-			Text: drillText(d, s.name(d.Location), is), Next: drillNext(d, is),
+			Text: text, Next: drillNext(d, is),
 		})
 	}
 	maps.DeleteFunc(m.Drills, func(id, _ string) bool { return !present[id] })

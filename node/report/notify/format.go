@@ -39,7 +39,7 @@ func requestBodies(service string, to *configs.Notification, m *Message, open ma
 	case configs.PagerDuty:
 		all = alertsOf(service, to, m, part, open)
 	default:
-		for page := range slices.Chunk(part, maxNotices) {
+		for page := range slices.Chunk(withDrillStates(part), maxNotices) {
 			all = append(all, eventOf(service, m, len(all), page))
 		}
 	}
@@ -52,6 +52,20 @@ func requestBodies(service string, to *configs.Notification, m *Message, open ma
 		out = append(out, body)
 	}
 	return out, nil
+}
+
+// withDrillStates sets the State of the notices about drills. Queued ones have none, because a notice with a State
+// is handled as a problem, and pages.
+func withDrillStates(notices []Notice) []Notice {
+	notices = slices.Clone(notices)
+	for i := range notices {
+		if n := &notices[i]; n.Kind == "drill_running" {
+			n.State = begun
+		} else if n.Event == configs.AboutDrills {
+			n.State = over
+		}
+	}
+	return notices
 }
 
 // slackMessage is the body of Slack's incoming webhooks.

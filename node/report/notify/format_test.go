@@ -15,6 +15,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/configs"
+	"meridian/internal/network/outgoing"
 	"meridian/routing"
 )
 
@@ -44,8 +45,7 @@ func TestCompare(t *testing.T) {
 	var m record
 	s := &observation{now: now, plan: plan{serial: 4}, overrides: []overrideChange{{id: "old", at: now.Add(-time.Minute), text: "an old order"}}, drills: []api.Drill{{ID: "d0", State: "ended", At: now}}}
 	m.start(s)
-	s.names = map[string]string{"westus2": "West US 2"}
-	order := overrideChange{id: "1", at: now, subject: "location/westus2", location: "westus2", text: "West US 2 is disabled,\nby\x1b alice"}
+	order := overrideChange{id: "1", at: now, subject: "location/westus2", location: "westus2", text: "westus2 is disabled,\nby\x1b alice"}
 	waiting := down("b")
 	waiting.waits, waiting.Text = true, "shop/b is down: meridian health"
 	drill := api.Drill{ID: "d1", Location: "westus2", State: "running", By: "bob", At: now, Until: now.Add(time.Hour)}
@@ -63,7 +63,7 @@ func TestCompare(t *testing.T) {
 		{"another waits", func() { s.problems = append(s.problems, waiting) }, ""},
 		{"it lasts", func() { s.problems[1].waits = false }, "shop/b is down: meridian health"},
 		{"it is over", func() { s.problems = s.problems[:1] }, "resolved: shop/b is down"},
-		{"an order", func() { s.overrides = append(s.overrides, order) }, "West US 2 is disabled, by alice"},
+		{"an order", func() { s.overrides = append(s.overrides, order) }, "westus2 is disabled, by alice"},
 		{"many orders", func() {
 			for i := range 7 {
 				s.overrides = append(s.overrides, overrideChange{id: fmt.Sprint("o", i), at: now, text: fmt.Sprint(i)})
@@ -71,9 +71,9 @@ func TestCompare(t *testing.T) {
 		}, "7 overrides changed: 0, 1, 2, 3, 4 and 2 more → meridian change list"},
 		{"a plan", func() { s.plan = plan{5, "plan 5 is in service"} }, "plan 5 is in service → meridian plan diff"},
 		{"an older plan, at another node", func() { s.plan = plan{4, "plan 4 is in service"} }, ""},
-		{"a drill", func() { s.drills = []api.Drill{drill} }, "a drill of West US 2 is running until 03:00 UTC at the latest, started by bob → meridian drill status"},
-		{"its end", func() { s.drills = []api.Drill{ended} }, "the drill of West US 2 has ended: completed → meridian drill report d1"},
-		{"its verdict", func() { s.drills = []api.Drill{judged} }, "the drill of West US 2 did not meet its expectations → meridian drill report d1"},
+		{"a drill", func() { s.drills = []api.Drill{drill} }, "a drill of westus2 is running until 03:00 UTC at the latest, started by bob → meridian drill status"},
+		{"its end", func() { s.drills = []api.Drill{ended} }, "the drill of westus2 has ended: completed → meridian drill report d1"},
+		{"its verdict", func() { s.drills = []api.Drill{judged} }, "the drill of westus2 did not meet its expectations → meridian drill report d1"},
 		{"long after", func() { s.drills = []api.Drill{ended} }, ""},
 	} {
 		step.edit()
@@ -203,12 +203,12 @@ func TestRedaction(t *testing.T) {
 		to.URL + " is gone":                   "*** is gone",
 		"hooks.example.com answered 200":      "hooks.example.com answered 200",
 	} {
-		if got := credentialsOf(to).Replace(text); got != want {
+		if got := outgoing.Credentials(to.URL, to.Key).Replace(text); got != want {
 			t.Errorf("%q: got %q, want %q", text, got, want)
 		}
 	}
 	inner := errors.New(to.URL)
-	if !errors.Is(credentialsOf(to).Error(inner), inner) {
+	if !errors.Is(outgoing.Credentials(to.URL, to.Key).Error(inner), inner) {
 		t.Error("the error behind a text without secrets is lost")
 	}
 }
@@ -237,5 +237,21 @@ func TestDocumentedExample(t *testing.T) {
 	}
 	if diff := cmp.Diff(out.String(), example); diff != "" {
 		t.Errorf("docs/operate/notifications.md (-want +got):\n%s", diff)
+	}
+}
+
+// TestDrillsHaveAState checks that webhooks get the state of a drill, and that it pages nobody.
+func TestDrillsHaveAState(t *testing.T) {
+	for kind, state := range map[string]string{"drill_running": begun, "drill_ended": over, "drill_not_met": over} {
+		m := &Message{Notices: []Notice{{Event: configs.AboutDrills, Kind: kind, Severity: info}}}
+		to := &configs.Notification{Type: configs.Webhook, Events: []string{configs.AboutDrills}}
+		got, err := requestBodies("contoso", to, m, nil)
+		if err != nil || len(got) != 1 || !strings.Contains(string(got[0]), `"state":"`+state+`"`) {
+			t.Errorf("%s: got %s, %v; want the state %s", kind, got, err, state)
+		}
+		to.Type = configs.PagerDuty
+		if got, _ := requestBodies("contoso", to, m, nil); len(got) > 0 {
+			t.Errorf("%s: got the alerts %s, want none", kind, got)
+		}
 	}
 }

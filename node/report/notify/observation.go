@@ -15,7 +15,6 @@ import (
 	"meridian/healthprobe"
 	"meridian/internal/text/duration"
 	"meridian/node/state/snapshot"
-	"meridian/routing"
 )
 
 // resultDelay is how long after a drill ends its result is announced. Clients that arrive
@@ -29,13 +28,9 @@ type observation struct {
 	overrides []overrideChange
 	drills    []api.Drill       // newest first
 	problems  []problem         // worst first; poll replaces them with their causes
-	names     map[string]string // display names of locations, by ID
 	joins     map[string]string // the open incident that a new problem belongs to, by its key
 	absorbed  map[string]bool   // the keys of causes that have become part of a failing service
 }
-
-// name returns the display name of a location.
-func (s *observation) name(location string) string { return cmp.Or(s.names[location], location) }
 
 type plan struct {
 	serial uint32
@@ -76,12 +71,9 @@ func (p *problem) original() api.Problem {
 
 // snapshot reads the state that notifications are about.
 func (n *Notifier) snapshot(ctx context.Context, l *snapshot.Live, now time.Time) (*observation, error) {
-	out := &observation{now: now, plan: n.plan(l), overrides: overrideChanges(l), names: map[string]string{}}
+	out := &observation{now: now, plan: n.plan(l), overrides: overrideChanges(l)}
 	out.problems = n.clusterProblems(ctx, l, now)
 	n.markTransient(out)
-	for i := range l.Service.Regions {
-		out.names[string(l.Service.Regions[i].Name)] = l.Service.Regions[i].Display
-	}
 	drills, err := n.opts.Drills(ctx, math.MaxInt)
 	if err != nil {
 		return nil, err
@@ -161,7 +153,7 @@ func overrideChanges(l *snapshot.Live) (out []overrideChange) {
 		}
 		o := overrideChange{id: h.ID.String() + " " + h.Key.String(), subject: string(h.Object), at: h.ID.Time.Wall()}
 		var name string
-		name, o.location = describeObject(l, h.Object)
+		name, o.location = describeObject(h.Object)
 		text := h.Text
 		if h.Clear {
 			text = l.Outcome.At(h.Target()).Text
@@ -182,12 +174,12 @@ func overrideChanges(l *snapshot.Live) (out []overrideChange) {
 }
 
 // describeObject returns the name of an object in notifications, and its location if it has one.
-func describeObject(l *snapshot.Live, o intent.Object) (name, location string) {
+func describeObject(o intent.Object) (name, location string) {
 	if profile, location, ok := o.ProfileLocation(); ok {
-		return "profile " + profile + " in " + l.DisplayName(routing.LocationName(location)), location
+		return "profile " + profile + " in " + location, location
 	}
 	if o.Kind() == "location" {
-		return l.DisplayName(routing.LocationName(o.Name())), o.Name()
+		return o.Name(), o.Name()
 	}
 	return string(o), ""
 }

@@ -13,6 +13,7 @@ import (
 	"meridian/internal/catalogue"
 	"meridian/internal/network/outgoing"
 	"meridian/internal/text/shorten"
+	"meridian/internal/text/textfile"
 	"meridian/routing"
 )
 
@@ -232,15 +233,15 @@ func (n *Notifier) post(ctx context.Context, to *configs.Notification, id string
 		m.Type = "application/cloudevents+json" // structured mode of the CloudEvents HTTP binding
 	}
 	if to.Type == configs.Webhook && to.Key != "" {
-		if m.Keys, err = parseSigningKeys(to.Key); err != nil {
+		if m.Keys, err = textfile.ParseSigningKeys(to.Key); err != nil {
 			return "", err
 		}
 	}
 	answer, err = outgoing.Post(ctx, n.opts.Transport, &m)
 	if err != nil {
 		n.sent.WithLabelValues(resultFailed).Inc()
-		return "", credentialsOf(to).Error(err)
+		return "", outgoing.Credentials(to.URL, to.Key).Error(err)
 	}
 	n.sent.WithLabelValues(resultDone).Inc()
-	return credentialsOf(to).Replace(answer), nil
+	return outgoing.Credentials(to.URL, to.Key).Replace(answer), nil
 }

@@ -22,13 +22,22 @@ func withoutAdvice(text string) string {
 }
 
 // drillText describes the new state of a drill.
-func drillText(d *api.Drill, location, state string) string {
-	name := "drill of " + location
+func drillText(d *api.Drill, state string) string {
+	name := "drill of " + d.Location
 	if d.Profile != "" {
-		name = "drill of profile " + d.Profile + " in " + location
+		name = "drill of profile " + d.Profile + " in " + d.Location
+	}
+	switch {
+	case d.Playbook != nil && d.Playbook.RealLoss:
+		name = "failover from " + d.Location + " with playbook " + d.Playbook.Name
+	case d.Playbook != nil:
+		name += " with playbook " + d.Playbook.Name
 	}
 	switch state {
 	case "running":
+		if d.Until.IsZero() {
+			return fmt.Sprintf("a %s is running, started by %s%s", name, api.DescribeCaller(d.By), because(d.Reason))
+		}
 		return fmt.Sprintf("a %s is running until %s at the latest, started by %s%s", name, d.Until.UTC().Format("15:04 MST"), api.DescribeCaller(d.By), because(d.Reason))
 	case "ended":
 		return fmt.Sprintf("the %s has ended: %s%s", name, drill.Cause(d.End).Label(), because(d.Why))

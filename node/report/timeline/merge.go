@@ -112,6 +112,7 @@ func (r *record) resembles(other *record) bool {
 func (o *occurrence) event(self string) api.Event {
 	best := o.first()
 	e := api.Event{ID: best.ID, At: best.time(), Kind: best.Kind, Subject: best.Subject, OwnView: o.ownView}
+	e.Planned = best.Planned
 	for _, r := range o.records {
 		e.Nodes = append(e.Nodes, r.node)
 		if r.node == self {

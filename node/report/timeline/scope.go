@@ -32,7 +32,11 @@ type audience struct {
 }
 
 func scopeOf(e *api.Event) scope {
-	return scope{Subject: e.Subject, Profiles: e.Profiles, Locations: e.Locations}
+	s := scope{Subject: e.Subject, Profiles: e.Profiles, Locations: e.Locations}
+	if len(e.Services) <= maxAudience {
+		s.Only = e.Services
+	}
+	return s
 }
 
 // global reports whether the subject can affect any profile in any location.
@@ -59,9 +63,20 @@ func (s *scope) matches(q *api.EventQuery) bool {
 		(q.Visible == nil || q.Visible(&api.Event{Subject: s.Subject, Profiles: s.Profiles, Locations: s.Locations}))
 }
 
+// matches is like scope.matches, but also compares the kind and the type.
+func (r *record) matches(q *api.EventQuery) bool {
+	if q.Type != "" {
+		e := api.Event{Kind: r.Kind, By: r.By, Planned: r.Planned}
+		if e.Classify(); e.Type != q.Type {
+			return false
+		}
+	}
+	return (q.Kinds == nil || slices.Contains(q.Kinds, r.Kind)) && r.scope.matches(q)
+}
+
 // Matches reports whether a query selects an event from this node's log.
 func (t *Timeline) Matches(q api.EventQuery, e api.Event) bool {
-	return q.Covers(e.At) && t.tagged(record{scope: scopeOf(&e), Kind: e.Kind}).matches(&q)
+	return q.Covers(e.At) && t.tagged(record{scope: scopeOf(&e), Kind: e.Kind, By: e.By, Planned: e.Planned}).matches(&q)
 }
 
 // tagged adds the profiles and locations that the subject has in the active plan.
@@ -84,13 +99,7 @@ func (t *Timeline) tagged(r record) *record {
 			}
 		}
 	case "backend":
-		b := x.backends[strings.ToLower(name)]
-		if r.Profiles, location = t.opts.BackendProfiles(name), b.location; catalogue.EventOf(r.Kind).IsFault() {
-			r.Address = b.host
-		}
-		if location == "" && r.Kind != catalogue.Switched { // an observation of this gateway
-			location = t.locationOf(t.opts.Node)
-		}
+		location = t.tagBackend(&r, name, x.backends[strings.ToLower(name)])
 	}
 	if profile != "" {
 		r.Profiles = []string{profile}
@@ -98,11 +107,22 @@ func (t *Timeline) tagged(r record) *record {
 	if location = cmp.Or(location, x.generated[profile]); location != "" {
 		r.Locations = []string{location}
 	}
-	if len(r.Profiles) == 0 && len(r.Locations) == 1 {
+	if len(r.Profiles)+len(r.Only) == 0 && len(r.Locations) == 1 {
 		r.audience = x.audiences[r.Locations[0]]
 	}
 	r.Profiles = withParents(l.Generation, r.Profiles)
 	return &r
+}
+
+// tagBackend adds the profiles and the address of a backend to a record, and returns its location.
+func (t *Timeline) tagBackend(r *record, name string, b backend) (location string) {
+	if r.Profiles = t.opts.BackendProfiles(name); catalogue.EventOf(r.Kind).IsFault() {
+		r.Address = b.host
+	}
+	if b.location == "" && len(r.Locations) == 0 && r.Kind != catalogue.Switched { // an observation of this gateway
+		return t.locationOf(t.opts.Node)
+	}
+	return b.location
 }
 
 // locate returns the profile and the location of a subject. Either may be empty.

@@ -75,6 +75,7 @@ type record struct {
 	Address  string    `json:"address,omitempty"`
 	Services []string  `json:"services,omitempty"`
 	Doubted  bool      `json:"doubted,omitempty"` // see causes.Failure
+	Planned  bool      `json:"planned,omitempty"`
 
 	Standing standing `json:"standing,omitempty"` // of the node; see contact.go
 	// These fields are set in the record of a silence.
@@ -94,7 +95,7 @@ func New(o Options) *Timeline {
 // Add records an event without blocking. It needs an ID or a Key. If e.At is zero, it happened now.
 func (t *Timeline) Add(now time.Time, e api.Event) {
 	r := &record{
-		scope: scopeOf(&e), Kind: e.Kind, By: e.By, Key: e.Key, At: e.At.UTC(), ID: e.ID,
+		scope: scopeOf(&e), Kind: e.Kind, By: e.By, Key: e.Key, At: e.At.UTC(), ID: e.ID, Planned: e.Planned,
 		Text: shorten.WithEllipsis(e.Text, maxText), Reason: shorten.WithEllipsis(e.Reason, maxText),
 		node: t.opts.Node, recorded: now.UTC().Truncate(time.Microsecond),
 	}

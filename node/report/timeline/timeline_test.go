@@ -226,3 +226,17 @@ func BenchmarkThirtyDays(b *testing.B) {
 		})
 	}
 }
+
+func TestTypesAndPlaybookSteps(t *testing.T) {
+	c := newTestCluster(t, 2)
+	planned := health("down:planned")
+	planned.Planned = true
+	c.add("a", 0, planned)
+	c.add("a", 20, health("down:real"))
+	c.add("a", 40, api.Event{
+		Kind: "playbook_step", Subject: "drill/1", Text: "step", Locations: []string{"westeurope"}, Services: []string{"s1"},
+	})
+	c.expect(api.EventQuery{Type: "failure"}, "20 down:real a")
+	c.expect(api.EventQuery{Type: "change", Profile: "s1"}, "40 step a")
+	c.expect(api.EventQuery{Type: "change", Profile: "s0"}, "")
+}

@@ -2,9 +2,11 @@ package views
 
 import (
 	"cmp"
+	"strings"
 
 	"meridian/admin/api"
 	"meridian/cluster"
+	"meridian/healthprobe"
 	"meridian/internal/catalogue"
 	"meridian/node/state/snapshot"
 )
@@ -21,10 +23,15 @@ func (vw *Views) linkCauses(l *snapshot.Live, problems []api.Problem) {
 		}
 	}
 	gateways := liveView{l}.gateways()
-	for id, m := range l.Index.Monitor {
+	for i := range problems {
+		id, isTarget := strings.CutPrefix(problems[i].Subject, "target/")
+		m := l.Index.Monitor[healthprobe.TargetID(id)]
+		if !isTarget || m == nil {
+			continue
+		}
 		gw := gateways[m.Addr]
 		if name := cmp.Or(m.Gateway, gw.name); name != "" || m.Location != "" {
-			causes["target/"+string(id)] = []string{"location/" + string(cmp.Or(m.Location, gw.location)), "node/" + name}
+			causes["target/"+id] = []string{"location/" + string(cmp.Or(m.Location, gw.location)), "node/" + name}
 		}
 	}
 	setFollowsFrom(problems, causes)

@@ -21,12 +21,12 @@ func (l liveView) diversions() []api.Problem {
 	add := problems.Collect(&out)
 	for id, h := range snapshot.Drills(l.Outcome) {
 		if s, err := drill.DecodeSpec(h.Detail); err == nil {
-			where, abort := l.DisplayName(s.Location), ""
+			where, abort := string(s.Location), ""
 			if s.Profile != "" {
 				where, abort = where+" for profile "+string(s.Profile), " "+id
 			}
 			add(catalogue.DrillRunning, "drill/"+id, "drill %s is running in %s, so %s. It was started by %s and ends at %s. To end it now, run: meridian drill abort%s",
-				id, where, drillEffect(&s), api.DescribeCaller(h.By), h.ID.Time.Wall().Add(s.For).UTC().Format(time.RFC3339), abort)
+				id, where, drillEffect(&s), describeAuthor(h), h.ID.Time.Wall().Add(s.For).UTC().Format(time.RFC3339), abort)
 		}
 	}
 	for t, e := range l.Outcome.Effective {

@@ -10,8 +10,8 @@ import (
 )
 
 // failingServices reports the services whose clients are not served, and the locations in which
-// the requests of another service fail, unless that is already reported.
-func (l liveView) failingServices(reported []api.Problem) (out []api.Problem) {
+// the requests of another service fail.
+func (l liveView) failingServices() (out []api.Problem) {
 	symptoms := [...]string{
 		snapshot.NoUsableBackend: "no backend is usable",
 		snapshot.ServerErrors:    "requests end in server errors",
@@ -26,14 +26,21 @@ func (l liveView) failingServices(reported []api.Problem) (out []api.Problem) {
 		}
 		for _, at := range l.failingIn(id) {
 			a, subject := l.AssessFor(id, routing.LocationName(at)), "profileLocation/"+string(name)+"/"+at
-			saysSo := func(p api.Problem) bool { return p.Subject == subject && p.Severity != catalogue.Info }
-			if a.Application == snapshot.RequestsFail && !a.Withheld() && !slices.ContainsFunc(reported, saysSo) {
+			if a.Application == snapshot.RequestsFail && !a.Withheld() {
 				out = append(out,
 					api.NewProblem(catalogue.RequestsFailing, subject, "%s in %s: requests do not succeed", name, at))
 			}
 		}
 	}
 	return out
+}
+
+// withoutReported returns the problems of failingServices, except for the locations that already have a warning.
+func withoutReported(failing, reported []api.Problem) []api.Problem {
+	return slices.DeleteFunc(slices.Clone(failing), func(f api.Problem) bool {
+		saysSo := func(p api.Problem) bool { return p.Subject == f.Subject && p.Severity != catalogue.Info }
+		return f.Code == catalogue.RequestsFailing && slices.ContainsFunc(reported, saysSo)
+	})
 }
 
 func (l liveView) isFailing(service routing.ProfileID) bool {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"meridian/node/base/scrape"
+	"meridian/internal/scrape"
 )
 
 // ProblemMetrics exports the problems that Status lists, as of the latest PollProblems.

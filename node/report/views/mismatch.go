@@ -19,19 +19,43 @@ import (
 
 const notInPlanAdvice = "It is not in the plan, but the override applies if it returns. To remove the override"
 
-// contestedTargets lists the targets that have a vote against them or an override, sorted.
-func (l liveView) contestedTargets(decisions map[healthprobe.TargetID]healthprobe.Decision) (out []healthprobe.TargetID) {
-	for id := range l.Index.Monitor {
-		_, forced := l.Outcome.Effective[intent.Target{Object: intent.TargetObject(string(id)), Property: intent.Verdict}]
-		if d := decisions[id]; forced || d.Down > 0 || d.Disputed {
-			out = append(out, id)
+// isForced reports whether an operator has overridden the health status of a target.
+func isForced(l *snapshot.Live, id healthprobe.TargetID) bool {
+	_, forced := l.Outcome.Effective[intent.Target{Object: intent.TargetObject(string(id)), Property: intent.Verdict}]
+	return forced
+}
+
+// contestedDecisions returns the decisions on the targets that have a vote against them or an override. It leaves
+// out the endpoints that planned work takes down or has just brought back. Their observers disagree for a while,
+// because each probes at its own time.
+func (vw *Views) contestedDecisions(l *snapshot.Live) map[healthprobe.TargetID]healthprobe.Decision {
+	all, out := vw.o.Snapshots.Decisions(), map[healthprobe.TargetID]healthprobe.Decision{}
+	for id, d := range all {
+		if d.Down == 0 {
+			continue
+		}
+		m := l.Index.Monitor[id]
+		if m != nil && (m.Gateway != "" || !l.ExpectedDown(m) && (d.Up == 0 || !vw.o.Journal.IsPlanned(id))) {
+			out[id] = d
 		}
 	}
-	slices.Sort(out)
+	for t := range l.Outcome.Effective {
+		if id := healthprobe.TargetID(t.Object.Name()); t.Property == intent.Verdict && l.Index.Monitor[id] != nil {
+			out[id] = all[id]
+		}
+	}
 	return out
 }
 
-// mismatches reports targets whose health status disagrees with the probe results. The
+func (vw *Views) mismatches(l *snapshot.Live) []api.Problem {
+	contested := vw.contestedDecisions(l)
+	if len(contested) == 0 { // decoding the rows takes time
+		return liveView{l}.forcedWithoutEndpoint()
+	}
+	return liveView{l}.mismatches(contested, vw.matrixRows(l))
+}
+
+// mismatches reports the contested targets whose health status disagrees with the probe results. The
 // cause is an override, paused failover, too few votes or a broken network path.
 func (l liveView) mismatches(
 	decisions map[healthprobe.TargetID]healthprobe.Decision, rows map[routing.LocationName][]observerRow,
@@ -39,7 +63,7 @@ func (l liveView) mismatches(
 	locations := slices.Sorted(maps.Keys(rows))
 	out := l.forcedWithoutEndpoint()
 	unreached := map[string][]string{} // by observer, the targets that only other observers reach
-	for _, id := range l.contestedTargets(decisions) {
+	for _, id := range slices.Sorted(maps.Keys(decisions)) {
 		t := l.matrixTarget(id, decisions[id], locations, rows)
 		switch {
 		case t.Forced:
@@ -127,15 +151,45 @@ func (l liveView) describeOverride(h *intent.Held) string {
 	if h == nil {
 		return " in the plan"
 	}
-	text := " by " + api.DescribeCaller(h.By)
-	if h.Reason != "" {
-		text += " (" + h.Reason + ")"
-	}
-	text += " since " + h.ID.Time.Wall().UTC().Format("2006-01-02 15:04Z")
+	const layout = "2006-01-02 15:04:05Z"
+	end := "further notice"
 	if until := overrides.Until(h, l.Live); until != nil {
-		text += " until " + until.Format("2006-01-02 15:04Z")
+		end = until.Format(layout)
 	}
-	return text
+	return " by " + describeAuthor(h) + " since " + h.ID.Time.Wall().UTC().Format(layout) + " until " + end
+}
+
+// describeAuthor names the author of an override, with the reason if there is one.
+func describeAuthor(h *intent.Held) string {
+	if h.Reason == "" {
+		return api.DescribeCaller(h.By)
+	}
+	return api.DescribeCaller(h.By) + " (" + h.Reason + ")"
+}
+
+// disabledSettings returns the settings that disable something. Endpoints and backends that the plan disables
+// are left out, because they are part of the design of their service.
+func (l liveView) disabledSettings() map[intent.Target]*intent.Held {
+	out := map[intent.Target]*intent.Held{}
+	addFromPlan := func(o intent.Object, p intent.Property) {
+		t := intent.Target{Object: o, Property: p}
+		if text, _ := l.PlanText(t); p.Off(text) && l.Outcome.Effective[t].By == nil {
+			out[t] = nil
+		}
+	}
+	for i := range l.Service.Regions {
+		addFromPlan(intent.LocationObject(string(l.Service.Regions[i].Name)), intent.DisableGateway)
+	}
+	for i := range l.Service.Plan.Profiles {
+		addFromPlan(intent.ProfileObject(string(l.Service.Plan.Profiles[i].Name)), intent.ProfileStatus)
+	}
+	disabling := []intent.Property{intent.DisableGateway, intent.ProfileStatus, intent.EndpointStatus, intent.BackendStatus}
+	for t, e := range l.Outcome.Effective {
+		if e.By != nil && slices.Contains(disabling, t.Property) && t.Property.Off(e.Text) {
+			out[t] = e.By
+		}
+	}
+	return out
 }
 
 // disabledProblems reports what operators have disabled. That is usually just
@@ -143,42 +197,36 @@ func (l liveView) describeOverride(h *intent.Held) string {
 // own profile, and for another profile that clients have queried.
 func (l liveView) disabledProblems(asked func(profile string) bool) []api.Problem {
 	var out []api.Problem
-	service := intent.Target{Object: intent.ProfileObject(l.Service.Name), Property: intent.ProfileStatus}
-	all := maps.Clone(l.Outcome.Effective)
-	if _, ordered := all[service]; !ordered {
-		text, _ := l.PlanText(service)
-		all[service] = intent.Effective{Text: text}
-	}
-	for t, e := range all {
-		switch t.Property {
-		case intent.DisableGateway, intent.ProfileStatus, intent.EndpointStatus, intent.BackendStatus:
-		default:
-			continue
-		}
+	for t, by := range l.disabledSettings() {
 		kind, name := t.Object.Kind(), t.Object.Name()
-		if e.By == nil && t != service || !t.Property.Off(e.Text) {
-			continue
-		}
 		severity, effect := catalogue.Info, ""
 		if t.Property == intent.ProfileStatus {
 			effect = ", so its DNS name does not resolve"
-			if t == service || asked(name) {
+			if name == l.Service.Name || by != nil && asked(name) {
 				severity = catalogue.Warning
 			}
 		}
 		out = append(out, api.NewProblem(catalogue.SwitchedOff, string(t.Object),
-			"%s %s is disabled%s%s. %s", kind, name, l.describeOverride(e.By), effect, l.howToUndo(t, "enable")).As(severity))
+			"%s %s is disabled%s%s. %s", kind, name, l.describeOverride(by), effect, l.howToUndo(t, "enable")).As(severity))
 	}
 	return sorted(out)
 }
 
 // howToUndo returns advice on ending an override. An object that has left the plan cannot be enabled.
 func (l liveView) howToUndo(t intent.Target, verb string) string {
-	advice, command := "To "+verb+" it", "enable"
+	advice, command := undoPurpose(l.Outcome.At(t).By, verb), "enable"
 	if _, inPlan := l.PlanText(t); !inPlan {
 		advice, command = notInPlanAdvice, "reset"
 	}
 	return fmt.Sprintf("%s, run: meridian %s %s %s", advice, t.Object.Kind(), command, t.Object.Name())
+}
+
+// undoPurpose introduces the command that ends an override. A playbook may have to call a webhook first.
+func undoPurpose(h *intent.Held, verb string) string {
+	if h != nil && h.ByPlaybook() {
+		return "It returns on the playbook's way back. To " + verb + " it without those steps"
+	}
+	return "To " + verb + " it"
 }
 
 // recentlyQueried returns a function that reports whether this node has received

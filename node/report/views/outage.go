@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/gateway/backend/breaker"
 	"meridian/internal/catalogue"
@@ -47,10 +48,26 @@ func (vw *Views) outages(ctx context.Context, l *snapshot.Live) []api.Problem {
 	}
 	now := time.Now()
 	out := outages(l.Service, all, vw.o.Gateways.Unresponsive(now), vw.expectations(l).toServe, now)
-	return slices.Concat(out, openBreakers(all, out), vw.o.Gateways.OutlierProblems(now))
+	return slices.Concat(out, openBreakers(all, out), liveView{l}.forcedBreakers(), vw.o.Gateways.OutlierProblems(now))
 }
 
-// openBreakers reports each backend whose circuit breaker is not closed at some
+// forcedBreakers reports the circuit breakers that operators have tripped or reset.
+func (l liveView) forcedBreakers() (out []api.Problem) {
+	for t, e := range l.Outcome.Effective {
+		if _, inPlan := l.PlanText(t); t.Property != intent.Breaker || e.By == nil || !inPlan {
+			continue
+		}
+		p := api.NewProblem(catalogue.BreakerOpen, string(t.Object), "the circuit breaker of backend %s is held %s%s",
+			t.Object.Name(), e.Text, l.describeOverride(e.By))
+		if t.Property.Off(e.Text) {
+			p.Text += ". To close it, run: meridian breaker reset " + t.Object.Name()
+		}
+		out = append(out, p.As(catalogue.Info))
+	}
+	return sorted(out)
+}
+
+// openBreakers reports each backend whose circuit breaker has opened at some
 // gateway, unless the backend is already in reported.
 func openBreakers(all api.Breakers, reported []api.Problem) (out []api.Problem) {
 	at := map[string]int{} // index into out, by subject
@@ -58,7 +75,8 @@ func openBreakers(all api.Breakers, reported []api.Problem) (out []api.Problem) 
 		b := &all.Breakers[i]
 		subject := "backend/" + b.Backend
 		is := func(p api.Problem) bool { return p.Subject == subject }
-		if b.Breaker.State == breaker.Closed.String() || b.Disabled || !isRecent(b) || slices.ContainsFunc(reported, is) {
+		opened := b.Breaker.State == breaker.Open.String() || b.Breaker.State == breaker.HalfOpen.String()
+		if !opened || b.Disabled || !isRecent(b) || slices.ContainsFunc(reported, is) {
 			continue
 		}
 		where := fmt.Sprintf("%s (%s)", b.Node, b.Location)
@@ -95,7 +113,13 @@ func outages(
 	s *configs.Service, all api.Breakers, unresponsive map[string]map[string]nodereport.Unreachable,
 	expectedToServe func(routing.LocationName) bool, now time.Time,
 ) (out []api.Problem) {
-	shut := blockedBackends(all)
+	shut, silent := blockedBackends(all), 0
+	for _, backends := range unresponsive {
+		silent += len(backends)
+	}
+	if len(shut) == 0 && silent == 0 {
+		return nil
+	}
 	type place struct{ gateway, member string }
 	reported := map[place]bool{} // members of the outages that are already reported
 	for _, o := range destinations(s) {

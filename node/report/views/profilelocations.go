@@ -39,7 +39,8 @@ func (l liveView) movedProfiles(add problems.Add) {
 		if t.Property.Sheds() {
 			code = catalogue.PartlyDrained
 		}
-		add(code, string(t.Object), "%s. To restore it, run: meridian location enable %s --profile %s", l.describeMove(e.By), location, l.Service.Plan.Profiles[id].Name)
+		add(code, string(t.Object), "%s. %s, run: meridian location enable %s --profile %s",
+			l.describeMove(e.By), undoPurpose(e.By, "restore"), location, l.Service.Plan.Profiles[id].Name)
 	}
 }
 

@@ -40,7 +40,14 @@ func (vw *Views) Profile(_ context.Context, name string) (api.Profile, error) {
 	if !ok {
 		return api.Profile{}, api.Errorf(api.NotFound, "profile %q is not in plan %d; run \"meridian profile list\" to see the profiles", name, l.Serial)
 	}
-	return vw.profile(l, id), nil
+	out := vw.profile(l, id)
+	out.DirectNames = map[string]string{}
+	for _, location := range l.GatewayLocations(id) {
+		if host := l.Service.DirectHost(id, location); host != "" {
+			out.DirectNames[string(location)] = host
+		}
+	}
+	return out, nil
 }
 
 func (vw *Views) profile(l *snapshot.Live, id routing.ProfileID) api.Profile {

@@ -5,8 +5,10 @@ import (
 	"encoding/json"
 	"math/rand/v2"
 	"net/netip"
+	"slices"
 
 	"meridian/admin/api"
+	"meridian/dnsserver"
 	"meridian/node/state/answer"
 	"meridian/node/state/snapshot"
 	"meridian/routing"
@@ -32,7 +34,28 @@ func (vw *Views) Resolve(_ context.Context, q api.ResolveRequest) (api.ResolveRe
 	if trace == nil || !q.Explain {
 		return out, nil
 	}
+	if q.Client.IsValid() {
+		if !q.Resolver.IsValid() {
+			question.Resolver = q.Client.Addr().Unmap()
+		}
+		out.WithoutSubnet = withoutSubnet(l, question, &out)
+	}
 	return vw.explain(l, out, &reply.Query, trace)
+}
+
+// withoutSubnet repeats a question without its client subnet, and returns the answer if it differs. The
+// question keeps its random number, so that rotation makes no difference.
+func withoutSubnet(l *snapshot.Live, q dnsserver.Question, with *api.ResolveResult) *api.ResolverAnswer {
+	q.Client = netip.Prefix{}
+	reply, err := l.View.Ask(q)
+	if err != nil {
+		return nil
+	}
+	out, _ := answer.Describe(l, q, reply)
+	if slices.EqualFunc(out.Answers, with.Answers, func(a, b api.Record) bool { return a.Data == b.Data }) {
+		return nil
+	}
+	return &api.ResolverAnswer{Resolver: out.Resolver, Rcode: out.Rcode, Answers: out.Answers}
 }
 
 // explain adds the trace of a decision.

@@ -9,9 +9,6 @@ import (
 	"meridian/routing"
 )
 
-// maxServices limits the rows of the grid in a status.
-const maxServices = 1000
-
 // services returns the grid of services by location.
 func (l liveView) services() (out []api.ServiceStatus) {
 	worst := map[string]snapshot.Reason{}
@@ -32,7 +29,7 @@ func (l liveView) services() (out []api.ServiceStatus) {
 		}
 	}
 	slices.SortStableFunc(out, func(a, b api.ServiceStatus) int { return cmp.Compare(worst[b.Profile], worst[a.Profile]) })
-	return out[:min(len(out), maxServices)]
+	return out
 }
 
 // listedProfiles returns the services, and the profiles of which a service is only an alias.

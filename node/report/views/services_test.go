@@ -3,6 +3,7 @@ package views
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"meridian/admin/api"
@@ -51,5 +52,18 @@ profiles:
 `, map[healthprobe.TargetID]healthprobe.Decision{"part/a": {Health: routing.Up}, "part/b": {Health: routing.Down}})}
 	if got := l.services()[0].Locations; got["westeurope"] != "down" || got["westus2"] != "up" {
 		t.Errorf("got %v, want it down only in westeurope", got)
+	}
+}
+
+// The status of a team is filtered from this list, so it must not end before the team's services.
+func TestAllServicesAreListed(t *testing.T) {
+	const count = 1100
+	var document strings.Builder
+	document.WriteString("locations: [{name: westus2, gateways: [{name: us, addresses: [192.0.2.1]}]}]\nprofiles:\n")
+	for i := range count {
+		fmt.Fprintf(&document, "  - {name: s%d, endpoints: [{name: us, location: westus2}]}\n", i)
+	}
+	if got := len(liveView{servingDocument(t, document.String(), nil)}.services()); got < count {
+		t.Errorf("got %d services, want at least %d", got, count)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"weak"
 
 	"meridian/admin/api"
 	"meridian/cluster/intent"
@@ -16,6 +17,7 @@ import (
 	"meridian/node/base/members/nodereport"
 	"meridian/node/base/problems"
 	"meridian/node/observe/lookup"
+	"meridian/node/state/journal"
 	"meridian/node/state/snapshot"
 	"meridian/routing"
 )
@@ -90,20 +92,37 @@ func (vw *Views) collectProblems(ctx context.Context, l *snapshot.Live) []api.Pr
 			"this node has no active plan yet, so it refuses DNS queries. Plans come from the primary: "+
 				"check that the service document names it in primaryNode, and that it is running and reachable"))
 	}
+	known := vw.problemsOf(l)
 	out := slices.Concat(
-		liveView{l}.disabledProblems(vw.recentlyQueried()), vw.addProbeDetails(l, liveView{l}.problems()),
-		liveView{l}.mismatches(vw.o.Snapshots.Decisions(), vw.matrixRows(l)), vw.o.Plans.RejectionProblems(l),
-		liveView{l}.notChecked(),
-		vw.clusterProblems(l), liveView{l}.diversions(), liveView{l}.boundaryProblems(), vw.proberProblems(l),
+		liveView{l}.disabledProblems(vw.recentlyQueried()), vw.targetProblems(l, slices.Clone(known.targets)),
+		vw.mismatches(l), vw.o.Plans.RejectionProblems(l), known.notChecked,
+		vw.clusterProblems(l), liveView{l}.diversions(), known.boundaries, vw.proberProblems(l),
 		vw.o.Problems.All(), vw.outages(ctx, l), vw.o.FindProblems(l),
 	)
-	out = liveView{l}.withMaintenance(append(liveView{l}.failingServices(out), out...))
+	out = liveView{l}.withMaintenance(append(withoutReported(known.failing, out), out...))
 	out = append(out, vw.lostWithoutGateways(l, out)...)
 	vw.lowerPlanned(vw.expectations(l), out, time.Now())
 	vw.nameChanges(ctx, l, out)
 	vw.linkCauses(l, out)
 	sortByUrgency(out)
 	return out
+}
+
+// snapshotProblems holds the problems that depend only on a snapshot, and take a walk through the plan to find.
+type snapshotProblems struct {
+	of                                       weak.Pointer[snapshot.Live] // so that a replaced plan can be freed
+	targets, notChecked, boundaries, failing []api.Problem
+}
+
+// problemsOf returns the problems of a snapshot, which must not be modified.
+func (vw *Views) problemsOf(l *snapshot.Live) *snapshotProblems {
+	p := vw.snapshotProblems.Load()
+	if p == nil || p.of.Value() != l {
+		v := liveView{l}
+		p = &snapshotProblems{weak.Make(l), v.problems(), v.notChecked(), v.boundaryProblems(), v.failingServices()}
+		vw.snapshotProblems.Store(p)
+	}
+	return p
 }
 
 // PollProblems passes this node's problems to the tracker.
@@ -151,10 +170,24 @@ func impactRank(p api.Problem) int {
 	return 3
 }
 
+// targetProblems completes the problems of profiles, locations and targets. A target that is down because of
+// planned work is only information.
+func (vw *Views) targetProblems(l *snapshot.Live, all []api.Problem) []api.Problem {
+	all = vw.addProbeDetails(l, all)
+	for i := range all {
+		p := &all[i]
+		if p.Code == catalogue.TargetDown && vw.o.Journal.IsPlanned(healthprobe.TargetID(strings.TrimPrefix(p.Subject, "target/"))) {
+			p.Severity, p.Text = catalogue.Info, p.Text+journal.DuringPlannedWork
+		}
+	}
+	return all
+}
+
 // addProbeDetails adds the time and the reason from this node's own probes to each
 // target_down problem.
 func (vw *Views) addProbeDetails(l *snapshot.Live, problems []api.Problem) []api.Problem {
-	if vw.o.Prober == nil {
+	isDown := func(p api.Problem) bool { return p.Code == catalogue.TargetDown }
+	if vw.o.Prober == nil || !slices.ContainsFunc(problems, isDown) {
 		return problems
 	}
 	found := map[string]healthprobe.Verdict{} // by subject
@@ -171,7 +204,7 @@ func (vw *Views) addProbeDetails(l *snapshot.Live, problems []api.Problem) []api
 		case v.Health == routing.Down:
 			p.Since = api.Instant(v.Since)
 			p.Text += fmt.Sprintf(" since %s (%s)%s", v.Since.UTC().Format(time.RFC3339), failureText(&v), recoveryNote(&v))
-		case v.Last.Reason == healthprobe.ReasonOK:
+		case v.Last.Reason == healthprobe.ReasonOK && !isForced(l, v.Target):
 			p.Text += " according to other locations, although this node can reach it. For their votes, run: meridian health --matrix"
 		}
 	}
@@ -198,13 +231,17 @@ func (vw *Views) proberProblems(l *snapshot.Live) []api.Problem {
 	if vw.o.Prober == nil {
 		return nil
 	}
-	if row := vw.o.Prober.Row(); row.Abstains {
+	if vw.o.Prober.Abstains() {
+		row := vw.o.Prober.Row()
 		return []api.Problem{api.NewProblem(catalogue.ProberAbstains, "prober",
 			"%s", "this node is not voting on health because "+vw.proberState(&row).Reason)}
 	}
-	verdicts := vw.o.Prober.Verdicts()
-	return slices.Concat(inconclusiveProblem(verdicts), uncheckedProblem(verdicts), vw.referenceProblem(verdicts),
-		liveView{l}.vantageProblems(verdicts))
+	var out []api.Problem
+	verdicts, targets := vw.o.Prober.Unhealthy()
+	if len(verdicts) == targets {
+		out = inconclusiveProblem(verdicts)
+	}
+	return slices.Concat(out, uncheckedProblem(verdicts), vw.referenceProblem(verdicts), liveView{l}.vantageProblems(verdicts))
 }
 
 // referenceProblem reports when the references prevent a failover, or would prevent one.
@@ -321,21 +358,13 @@ func tally(c *api.Count, t routing.Tier, off, failing bool) {
 func (l liveView) problems() []api.Problem {
 	var out []api.Problem
 	add := problems.Collect(&out)
-	gateways, lost := l.gateways(), l.lost()
+	lost := l.lost()
 	for id, m := range l.Index.Monitor {
 		if l.Health(id) != routing.Down || l.ExplainsFailure(m, slices.Contains(lost, m.Location)) {
 			continue
 		}
-		severity := catalogue.Warning
-		// It is only information if no clients are sent there. During a drill, a gateway fails
-		// the probes of endpoints that have its address, but not its own probes, because the
-		// drill may have to yield and use it again.
-		atWithdrawnGateway := m.Location == "" && l.Assess(gateways[m.Addr].location).OutOfService()
-		if l.Assess(m.Location).Disabled() || atWithdrawnGateway || l.Leaving(m.Gateway) {
-			severity = catalogue.Info
-		}
-		drill := l.outageDrillNote(id)
-		if drill != "" {
+		severity, drill := catalogue.Warning, l.outageDrillNote(id)
+		if drill != "" || l.ExpectedDown(m) || l.Leaving(m.Gateway) {
 			severity = catalogue.Info
 		}
 		add(catalogue.TargetDown, "target/"+string(id), "%s is down%s", id, drill).Severity = severity

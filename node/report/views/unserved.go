@@ -139,7 +139,7 @@ func (r *remedySearch) search(id routing.ProfileID, depth int) {
 				lives = lives || up(gw.Target)
 			}
 			if lives {
-				r.add(intent.LocationObject(string(at)), r.DisplayName(at))
+				r.add(intent.LocationObject(string(at)), string(at))
 			}
 		case off && lives:
 			r.add(intent.EndpointObject(string(p.Name), string(e.Name)), "endpoint "+string(p.Name)+"/"+string(e.Name))

@@ -47,7 +47,7 @@ profiles:
 	slices.Sort(got)
 	want := []string{
 		"critical profile/blog all clients of blog are sent to endpoints that are down; no healthy alternative exists. For details, run: meridian profile show blog",
-		"critical profile/contoso all clients of contoso, addresses, nested are sent to locations that are down; West Europe is up but disabled (to use it, run: meridian location enable westeurope)",
+		"critical profile/contoso all clients of contoso, addresses, nested are sent to locations that are down; westeurope is up but disabled (to use it, run: meridian location enable westeurope)",
 		"critical profile/shop all clients of shop are sent to endpoints that are down; endpoint shop/b is up but disabled (to use it, run: meridian endpoint enable shop/b)",
 	}
 	if diff := cmp.Diff(want, got); diff != "" || len(all) != 5 {

@@ -86,6 +86,8 @@ type Views struct {
 	o             Options
 	outageRecords atomic.Pointer[map[string]outageRecord]            // by subject
 	lostSince     atomic.Pointer[map[routing.LocationName]time.Time] // see lowerPlanned
+
+	snapshotProblems atomic.Pointer[snapshotProblems] // of the latest snapshot
 }
 
 // New returns a Views.

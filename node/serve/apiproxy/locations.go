@@ -22,6 +22,13 @@ func backendLocations(l *snapshot.Live, here routing.LocationName) backend.Locat
 	return out
 }
 
+// isLost reports whether a drill simulates the loss of this gateway's location.
+func (s *Server) isLost() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.lost[string(s.opts.Location)]
+}
+
 // remoteBackends returns the names of the backends in other locations that have gateways.
 func remoteBackends(g *snapshot.Generation, here routing.LocationName) map[string]bool {
 	out := make(map[string]bool, len(g.Service.Backends))

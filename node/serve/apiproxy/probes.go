@@ -198,9 +198,11 @@ func (s *Server) failingBackends(l *snapshot.Live) (out []api.Problem) {
 	if invalid := s.invalidProbes.Load(); invalid != nil {
 		out = slices.Clone(*invalid)
 	}
-	for v := range s.probes.EachVerdict {
+	unhealthy, _ := s.probes.Unhealthy()
+	for i := range unhealthy {
+		v := &unhealthy[i]
 		name := string(v.Target)
-		failing := len(failingAddresses(&v))
+		failing := len(failingAddresses(v))
 		if why := v.Unavailable(); why != "" && !isDisabled(l, name) {
 			out = append(out, cannotProbe(name, why))
 		}
@@ -249,7 +251,7 @@ func failWithoutRoute(r *healthprobe.Result) {
 func (p backendProber) Probe(ctx context.Context, t healthprobe.Target) (r healthprobe.Result) {
 	defer failWithoutRoute(&r)
 	if p.apis.pipeline.Backends().Lost(string(t.ID)) {
-		return healthprobe.Result{At: time.Now(), Reason: healthprobe.ReasonRefused, Detail: backend.ErrLost.Error()}
+		return healthprobe.Result{At: time.Now(), Reason: healthprobe.ReasonDrill, Detail: backend.ErrLost.Error()}
 	}
 	if service, ok := p.apis.pipeline.Backends().Service(string(t.ID)); ok {
 		return p.apis.probePods(ctx, t, service)

@@ -103,6 +103,7 @@ type Server struct {
 	followed  *snapshot.Live
 	candidate *snapshot.Generation // see Try
 	paused    map[string]bool      // see pausedProbes
+	lost      map[string]bool      // the locations whose loss a drill simulates
 
 	remote  atomic.Pointer[map[string]bool] // the backends in the plan's other locations, by name
 	failed  atomic.Pointer[map[string]bool] // those that none of their own gateways can use; see updateStandby
@@ -227,7 +228,9 @@ func (s *Server) Start(sendReport func()) {
 	s.opts.Group.Every("pool health", poolCheckInterval, func() {
 		s.FollowProbes()
 		s.updateStandby(time.Now())
-		s.pipeline.Observe(time.Now())
+		if !s.isLost() { // simulated failures would keep the pools unhealthy for a while after the drill
+			s.pipeline.Observe(time.Now())
+		}
 		s.logRefused(s.opts.Logger)
 		for _, name := range s.pipeline.AwaitedBackends(time.Now()) {
 			s.probes.Recheck(healthprobe.TargetID(name))
@@ -299,7 +302,12 @@ func (s *Server) apply() {
 	s.pipeline.BackendState().SetOverrides(backendOverrides(l))
 	s.pipeline.BackendState().SetFrozen(snapshot.Frozen(l.Outcome))
 	s.pipeline.SetCutOff(l.Active.WithoutMajority())
-	s.pipeline.BackendState().SetLocations(backendLocations(l, s.opts.Location))
+	locations := backendLocations(l, s.opts.Location)
+	s.pipeline.BackendState().SetLocations(locations)
+	if !maps.Equal(s.lost, locations.Lost) {
+		s.lost = locations.Lost
+		s.probes.RecheckDrilled()
+	}
 	s.pipeline.BackendState().Renew() // names in our own zones may resolve differently now
 	s.scheduleReport()
 }

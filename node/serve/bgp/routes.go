@@ -10,7 +10,6 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster/intent"
-	"meridian/configs"
 	"meridian/configs/nodefile"
 	"meridian/gateway"
 	"meridian/gateway/clientconn"
@@ -146,15 +145,7 @@ func (r *Routes) ownerOf(a netip.Addr) (owner members.Registration, found bool) 
 
 // ForGateway returns the part of the gateway's options that concerns routes.
 func (r *Routes) ForGateway() gateway.Routed {
-	return gateway.Routed{Backups: r.backups, IsDirect: r.isDirect, Covered: r.gatewayCovered, Withdraw: r.withdraw}
-}
-
-// isDirect reports whether a host is the direct name of another location.
-func (r *Routes) isDirect(host string) bool {
-	l := r.o.Live()
-	return l != nil && slices.ContainsFunc(l.Service.Regions, func(other configs.Region) bool {
-		return other.Name != r.o.Location && l.DirectHost(host, other.Name)
-	})
+	return gateway.Routed{Backups: r.backups, Covered: r.gatewayCovered, Withdraw: r.withdraw}
 }
 
 // gatewayCovered reports whether this gateway has routes of its own, and each of them has a backup.

@@ -78,6 +78,8 @@ type Options struct {
 	Ring   func() *secret.Ring                       // returns nil if this node has no keys
 	Secret func(name string) (value string, ok bool) // looks up the external account key
 	Files  func() []servercert.State                 // certificates that the gateway loads from files
+
+	Changed func() // called after the results of Get have changed
 }
 
 // LookupCNAME returns the target of the CNAME record at name, or "" if there is none.
@@ -176,7 +178,9 @@ func (c *Certificates) refresh() {
 	if p := c.plan(); p != nil {
 		hosts = p.Hosts
 	}
-	c.table.Store(newTable(hosts, c.records))
+	if next := newTable(hosts, c.records); !c.table.Swap(next).equal(next) {
+		c.opts.Changed()
+	}
 }
 
 // rewriteDiscarded signs the certificates again that were discarded with their author.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"meridian/node/base/scrape"
+	"meridian/internal/scrape"
 )
 
 // newValidityCollector exports the validity periods of certificates at scrape time.

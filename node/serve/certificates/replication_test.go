@@ -27,6 +27,7 @@ func open(t *testing.T, f *nodetest.Fixture, ring *secret.Ring) *Certificates {
 		Ring:    func() *secret.Ring { return ring },
 		TimeFor: func(now, _, _ time.Time) time.Time { return now },
 		Files:   func() []servercert.State { return nil },
+		Changed: func() {},
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/tls"
 	"fmt"
+	"maps"
 	"strings"
 
 	"meridian/internal/storage/secret"
@@ -51,6 +52,10 @@ func (t *table) addReplaced(missing map[string]bool, items map[secret.Name]*host
 			t.exact[host] = it.cert
 		}
 	}
+}
+
+func (t *table) equal(o *table) bool {
+	return t.first == o.first && maps.Equal(t.exact, o.exact) && maps.Equal(t.wildcard, o.wildcard)
 }
 
 func wildcardOf(host string) string {

@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
+	"weak"
 
 	"meridian/configs"
 	"meridian/node/observe/readiness"
@@ -18,11 +20,32 @@ type Validity struct {
 	Presented func(host string) *x509.Certificate
 	// TimeFor returns the time at which to judge a period of validity.
 	TimeFor func(now, notBefore, notAfter time.Time) time.Time
+	// Version changes whenever the results of Presented do.
+	Version func() string
+
+	valid atomic.Pointer[validPeriod]
+}
+
+// validPeriod is a time during which all certificates of a plan are valid.
+type validPeriod struct {
+	service     weak.Pointer[configs.Service] // so that a replaced plan can be freed
+	version     string
+	from, until time.Time
+}
+
+// includes reports whether o is about the same certificates, and begins within p.
+func (p *validPeriod) includes(o *validPeriod) bool {
+	return p != nil && p.service == o.service && p.version == o.version && !o.from.Before(p.from) && o.from.Before(p.until)
 }
 
 // Missing returns a Need for each host whose certificate has expired or is not valid yet. The
 // keys are host names, because gateways may keep the same certificate in different files.
-func (v Validity) Missing(s *configs.Service, now time.Time) []readiness.Need {
+func (v *Validity) Missing(s *configs.Service, now time.Time) []readiness.Need {
+	now = now.Round(0) // certificates follow the wall clock, which can step
+	next := &validPeriod{service: weak.Make(s), version: v.Version(), from: now, until: now.Add(time.Hour)}
+	if v.valid.Load().includes(next) {
+		return nil
+	}
 	var invalid, uncovered []readiness.Need
 	for _, host := range servedHosts(s) {
 		need := readiness.Need{Key: "certificate/" + host, Scope: readiness.Gateway}
@@ -33,9 +56,13 @@ func (v Validity) Missing(s *configs.Service, now time.Time) []readiness.Need {
 			if need.Why = v.explain(host, leaf, now); need.Why != "" {
 				invalid = append(invalid, need)
 			}
+			next.until = now // the clocks of the other nodes may change the result
+		case leaf.NotAfter.Before(next.until):
+			next.until = leaf.NotAfter
 		}
 	}
 	if len(invalid) == 0 {
+		v.valid.Store(next)
 		return nil
 	}
 	// The hosts without any certificate count too. Otherwise a gateway whose expired certificate
@@ -48,7 +75,7 @@ func (v Validity) Missing(s *configs.Service, now time.Time) []readiness.Need {
 }
 
 // explain returns what is wrong with the dates of a certificate, or "" if a clock may be wrong.
-func (v Validity) explain(host string, leaf *x509.Certificate, now time.Time) string {
+func (v *Validity) explain(host string, leaf *x509.Certificate, now time.Time) string {
 	switch at := v.TimeFor(now, leaf.NotBefore, leaf.NotAfter); {
 	case at.Before(leaf.NotBefore):
 		return fmt.Sprintf("its certificate for %s is not valid before %s", host, leaf.NotBefore.UTC().Format(time.RFC3339))

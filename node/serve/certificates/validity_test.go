@@ -32,12 +32,14 @@ locations: [{name: West US 2, gateways: [{name: w, addresses: [192.0.2.10]}]}]
 		"the clock is behind":       {dated(h, 9*h), dated(h, 9*h), 5 * h, nil},
 		"the clock is ahead":        {dated(-9*h, -h), dated(-9*h, -h), -5 * h, nil},
 	} {
-		got := Validity{
+		v := Validity{
 			Presented: func(host string) *x509.Certificate {
 				return map[string]*x509.Certificate{own: tt.own, "api.example.com": tt.api}[host]
 			},
 			TimeFor: func(now, _, _ time.Time) time.Time { return now.Add(tt.skew) },
-		}.Missing(s, now)
+			Version: func() string { return "" },
+		}
+		got := v.Missing(s, now)
 		if len(got) != len(tt.want) {
 			t.Errorf("%s: got %v, want %q", name, got, tt.want)
 			continue
@@ -47,5 +49,29 @@ locations: [{name: West US 2, gateways: [{name: w, addresses: [192.0.2.10]}]}]
 				t.Errorf("%s: got %q, want %q", name, got[i].Why, want)
 			}
 		}
+	}
+}
+
+func TestValidCertificatesAreNotLookedUpAgain(t *testing.T) {
+	s := nodetest.Live(t, nodetest.Header+"hostnames: [{name: api.example.com, dns: cname}]\n"+
+		"locations: [{name: West US 2, gateways: [{name: w, addresses: [192.0.2.10]}]}]\n").Service
+	now := time.Now()
+	leaf, version, lookups := &x509.Certificate{NotAfter: now.Add(time.Minute)}, "1", 0
+	v := Validity{
+		Presented: func(string) *x509.Certificate { lookups++; return leaf },
+		TimeFor:   func(now, _, _ time.Time) time.Time { return now },
+		Version:   func() string { return version },
+	}
+	v.Missing(s, now)
+	lookups = 0
+	if got := v.Missing(s, now.Add(time.Second)); got != nil || lookups > 0 {
+		t.Errorf("unchanged: got %v after %d lookups, want neither", got, lookups)
+	}
+	if v.Missing(s, leaf.NotAfter) == nil {
+		t.Error("expired: got no need")
+	}
+	leaf, version = &x509.Certificate{NotAfter: now}, "2"
+	if v.Missing(s, now.Add(time.Second)) == nil {
+		t.Error("replaced by an expired certificate: got no need")
 	}
 }

@@ -55,6 +55,7 @@ func (ed *Edge) OpenGateway(g GatewayOptions) (err error) {
 		Stranded: ed.Stranded, ActivityOf: g.ActivityOf, Routed: g.Routed, Tracer: g.Tracer, HasProfile: ed.hasProfile,
 		Random: g.Random, ServedNames: ed.servedNames, OpenFiles: fdlimit.Get(),
 		IsHealthCheck: ed.opts.Router.IsHealthCheck, TrustedHeaders: c.TrustedProxyHeaders,
+		DirectOf: ed.opts.Router.DirectOf, DirectNameOf: ed.opts.Router.DirectNameOf,
 		Limits: ed.limits(), Trusted: c.TrustedProxies, Redirect: c.Redirect, ProfileOf: ed.countedProfile, GateOf: g.GateOf,
 		Logger: ed.opts.Logger.With("component", "gateway"), Registerer: ed.opts.Registerer, Issued: g.Issued, MutualTLS: ed.mutualTLS,
 	}
@@ -174,6 +175,13 @@ func (ed *Edge) CertificateFiles() []servercert.State {
 		return nil
 	}
 	return ed.gateway.Certificates().States()
+}
+
+// CertificatesChanged must be called after the results of GatewayOptions.Issued have changed.
+func (ed *Edge) CertificatesChanged() {
+	if ed.gateway != nil {
+		ed.gateway.Certificates().Changed()
+	}
 }
 
 // FollowLocation tells the gateway whether its location is disabled or down. The publisher

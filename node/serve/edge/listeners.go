@@ -175,10 +175,10 @@ func (ed *Edge) dialBackend(ctx context.Context, target string, client backend.C
 }
 
 // streamHost returns the host by which a connection is routed. That is the name of the listener's
-// profile if it has one, unless the client asks for the direct name of this location.
+// profile if it has one, unless the client asks for a direct name.
 func (ed *Edge) streamHost(listener, serverName string) string {
 	if l := ed.opts.Live(); l != nil {
-		if host := l.Service.ListenerHosts[listener]; host != "" && !l.DirectHost(serverName, ed.opts.Location) {
+		if host := l.Service.ListenerHosts[listener]; host != "" && !l.IsDirect(serverName) {
 			return host
 		}
 	}

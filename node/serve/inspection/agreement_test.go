@@ -25,6 +25,7 @@ import (
 	"meridian/gateway/pipeline"
 	"meridian/gateway/policy/limit"
 	"meridian/gateway/record"
+	"meridian/gateway/wire/h1"
 	"meridian/node/base/members"
 	"meridian/node/base/members/rpc"
 	"meridian/node/nodetest"
@@ -44,7 +45,7 @@ type site struct {
 	pipeline  *pipeline.Pipeline
 	inspector *Inspector
 	methods   rpc.Mux
-	transport *http.Transport // to its relay listener
+	transport *h1.Transport // to its relay listener
 }
 
 func (s *site) Gateway() *gateway.Gateway                            { return s.gateway }
@@ -192,6 +193,8 @@ func TestTraceAgreesWithRequest(t *testing.T) {
 		{late, disposition.Stale, "503 node_not_ready", unavailable},
 		{disposition.NoPlan, 0, unavailable, unavailable},
 		{disposition.Direct | disposition.DirectDenied, 0, "403 direct_denied", "403 direct_denied"},
+		{disposition.Direct | disposition.DirectElsewhere, 0, "421 misdirected", "421 misdirected"},
+		{disposition.Direct | standby, 0, "403 direct_standby", "403 direct_standby"},
 		{disposition.Outage, 0, "503 drill_loss", "503 drill_loss"},
 		{disposition.Disabled | disposition.AnswerNoMatch, 0, "503 no_match", "503 no_match"},
 		{disposition.Disabled | disposition.AnswerEmpty, 0, unavailable, unavailable},

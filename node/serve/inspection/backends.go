@@ -27,10 +27,10 @@ func (in *Inspector) Backends(ctx context.Context) ([]api.Backend, error) {
 	if err != nil {
 		return nil, err
 	}
-	seen := in.backends.all(ctx)
+	seen, pools := in.backends.all(ctx), poolsByMember(l)
 	var out []api.Backend
 	for i := range l.Service.Backends {
-		out = append(out, in.showBackend(l, &l.Service.Backends[i], seen))
+		out = append(out, in.showBackend(l, &l.Service.Backends[i], pools, seen))
 	}
 	return out, nil
 }
@@ -43,27 +43,35 @@ func (in *Inspector) Backend(ctx context.Context, name string) (api.Backend, err
 	}
 	for i := range l.Service.Backends {
 		if b := &l.Service.Backends[i]; strings.EqualFold(b.Name, name) {
-			return in.showBackend(l, b, in.backends.all(ctx)), nil
+			return in.showBackend(l, b, poolsByMember(l), in.backends.all(ctx)), nil
 		}
 	}
 	err = api.Errorf(api.NotFound, "backend %q is not in the plan; run `meridian backend list` to see the known backends", name)
 	return api.Backend{}, overrides.ExplainPool(l, intent.BackendObject(strings.ToLower(name)), err)
 }
 
-func (in *Inspector) showBackend(l *snapshot.Live, b *backend.Backend, seen []map[string]api.BackendState) api.Backend {
+// poolsByMember lists the pools of each backend, by its name in lower case.
+func poolsByMember(l *snapshot.Live) map[string][]api.PoolMember {
+	out := map[string][]api.PoolMember{}
+	for i := range l.Service.Pools {
+		for _, m := range l.Service.Pools[i].Members {
+			name := strings.ToLower(m.Backend)
+			out[name] = append(out[name], api.PoolMember{Pool: l.Service.Pools[i].Name, Priority: m.Priority, Weight: m.Weight})
+		}
+	}
+	return out
+}
+
+func (in *Inspector) showBackend(
+	l *snapshot.Live, b *backend.Backend, pools map[string][]api.PoolMember, seen []map[string]api.BackendState,
+) api.Backend {
 	object := intent.BackendObject(strings.ToLower(b.Name))
 	out := api.Backend{
 		Name: b.Name, URL: b.URL.Redacted(), Region: b.Region, Rule: RuleText(b.Breaker),
 		Settings:      in.opts.Settings(l, object, intent.BackendStatus, intent.Breaker),
 		Disabled:      l.Outcome.At(intent.Target{Object: object, Property: intent.BackendStatus}).Text == snapshot.Disabled,
 		LocationState: l.Assess(routing.LocationName(b.Region)).Withholding(),
-	}
-	for i := range l.Service.Pools {
-		for _, m := range l.Service.Pools[i].Members {
-			if strings.EqualFold(m.Backend, b.Name) {
-				out.Pools = append(out.Pools, api.PoolMember{Pool: l.Service.Pools[i].Name, Priority: m.Priority, Weight: m.Weight})
-			}
-		}
+		Pools:         pools[strings.ToLower(b.Name)],
 	}
 	for _, s := range seen {
 		if state, known := s[strings.ToLower(b.Name)]; known {

@@ -115,7 +115,7 @@ func (in *Inspector) trace(ctx context.Context, o traceRequest) (api.RequestResu
 	if o.Relayed {
 		route = in.opts.Edge.Gateway().RouteRelayed()
 	}
-	route = in.opts.Edge.Gateway().WithActivity(route, host)
+	route = in.opts.Edge.Gateway().WithActivity(route, in.opts.Edge.Gateway().ActivityHost(r, host))
 	out.Residency = relay.DescribeBoundary(limits)
 	r = r.WithContext(record.With(ctx, &record.Record{Restriction: limits, Steering: in.steeringOf(host, a.Client)}))
 	switch {
@@ -128,7 +128,7 @@ func (in *Inspector) trace(ctx context.Context, o traceRequest) (api.RequestResu
 	case route.Action == disposition.Refuse, route.Action == disposition.Hold:
 		return in.traceRefusal(out, host, route), nil
 	}
-	e := in.opts.APIs.Pipeline().Explain(r.Context(), r, a)
+	e := in.opts.APIs.Pipeline().Explain(r.Context(), in.opts.Edge.Gateway().AsOrdinary(r), a)
 	switch why, peers := in.relayOf(r, a.Client, route, &e); {
 	case len(peers) > 0:
 		return in.traceRelay(ctx, o, in.sentence(why, host), peers)

@@ -1,6 +1,7 @@
 package relay
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 	"time"
@@ -49,9 +50,9 @@ func (rt *Router) nodeFacts(l *snapshot.Live) disposition.Facts {
 // locationFacts returns the facts about this location that depend on the host and the client.
 func (rt *Router) locationFacts(l *snapshot.Live, host string, client netip.Addr) disposition.Facts {
 	here := rt.opts.Location
-	if l.DirectHost(host, here) {
+	if d, ok := l.Service.DirectName(host); ok {
 		allowed := slices.ContainsFunc(rt.opts.Config.Direct, func(p netip.Prefix) bool { return p.Contains(client) })
-		return disposition.Direct | disposition.DirectDenied.If(!allowed)
+		return disposition.Direct | disposition.DirectDenied.If(!allowed) | disposition.DirectElsewhere.If(d.Location != here)
 	}
 	a, closed, outside := l.Assess(here), false, rt.Outside(l, host, client)
 	if l.HasProfileOverrides(here) || l.Structure.HasResidency() {
@@ -63,6 +64,27 @@ func (rt *Router) locationFacts(l *snapshot.Live, host string, client netip.Addr
 		disposition.Outside.If(outside) |
 		disposition.Loss.If(a.Drill == drill.Loss) |
 		disposition.Outage.If(a.Drill == drill.Outage)
+}
+
+// DirectOf implements gateway.Options.DirectOf.
+func (rt *Router) DirectOf(host string) (gateway.Direct, bool) {
+	l := rt.opts.Live()
+	if l == nil {
+		return gateway.Direct{}, false
+	}
+	d, ok := l.Service.DirectName(host)
+	return gateway.Direct{Host: d.Host, Listed: d.Listed}, ok
+}
+
+// DirectNameOf implements gateway.Options.DirectNameOf. The gateway profile stands in for a profile that is no service.
+func (rt *Router) DirectNameOf(host string) string {
+	l := rt.opts.Live()
+	if l == nil {
+		return ""
+	}
+	profile, _ := l.ProfileOf(host)
+	first, _ := l.Service.FindProfile(l.Service.Name)
+	return cmp.Or(l.Service.DirectHost(profile, rt.opts.Location), l.Service.DirectHost(first, rt.opts.Location))
 }
 
 // Outside reports whether a client's address shows that this location is outside its residency boundary.

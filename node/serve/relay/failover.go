@@ -23,7 +23,7 @@ func (rt *Router) Alternatives(
 	host string, client netip.Addr, why disposition.Reason, canServe record.CanServe,
 ) (out []gateway.Peer) {
 	l := rt.opts.Live()
-	if l == nil || !rt.opts.Clustered || l.DirectHost(host, rt.opts.Location) {
+	if l == nil || !rt.opts.Clustered || l.IsDirect(host) {
 		return nil
 	}
 	profile, match := l.Service.ProfileOf(host)

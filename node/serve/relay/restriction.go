@@ -26,20 +26,23 @@ type restriction struct {
 // the location that has relayed the request, or "".
 func (rt *Router) Restrict(host string, client netip.Addr, via string) record.Restriction {
 	l := rt.opts.Live()
-	if l == nil || !l.Structure.HasResidency() && !l.AnyProfileOverrides() && len(l.SingleActiveProfiles()) == 0 {
+	if l == nil {
+		return nil
+	}
+	here := rt.opts.Location
+	if d, ok := l.Service.DirectName(host); ok {
+		return ownBackends{&restriction{l, d.Service, here, testBoundary(l, d.Service, here), nil}}
+	}
+	if !l.Structure.HasResidency() && !l.AnyProfileOverrides() && len(l.SingleActiveProfiles()) == 0 {
 		return nil
 	}
 	profile, ok := l.ProfileOf(host)
 	if !ok {
 		return nil
 	}
-	here := rt.opts.Location
 	b := boundaryOf(l, profile, client, cmp.Or(routing.LocationName(via), here))
-	isTest := client.IsUnspecified() || l.DirectHost(host, here) // of this location, wherever its sender is
-	if !b.Allows(here) && via == "" && isTest {
-		if b = boundaryOf(l, profile, netip.IPv4Unspecified(), here); !b.Allows(here) { // not mapped yet
-			b = &routing.Boundary{Profile: b.Profile, Locations: []routing.LocationName{here}}
-		}
+	if !b.Allows(here) && via == "" && client.IsUnspecified() {
+		b = testBoundary(l, profile, here)
 	}
 	if id, single := l.SingleActiveProfile(host); single {
 		return &restriction{l, profile, here, b, &l.Service.Plan.Profiles[id]}
@@ -48,6 +51,26 @@ func (rt *Router) Restrict(host string, client netip.Addr, via string) record.Re
 		return nil
 	}
 	return &restriction{l, profile, here, b, nil}
+}
+
+// ownBackends is the restriction of a request for a direct name.
+type ownBackends struct{ *restriction }
+
+// Access implements record.Restriction.
+func (r ownBackends) Access(region, host string) record.Access {
+	if region != "" && region != string(r.here) {
+		return record.Remote
+	}
+	return r.restriction.Access(region, host)
+}
+
+// testBoundary returns the boundary of a request that tests a location, wherever its sender is.
+func testBoundary(l *snapshot.Live, profile routing.ProfileID, here routing.LocationName) *routing.Boundary {
+	b := boundaryOf(l, profile, netip.IPv4Unspecified(), here)
+	if !b.Allows(here) { // not mapped yet
+		return &routing.Boundary{Profile: b.Profile, Locations: []routing.LocationName{here}}
+	}
+	return b
 }
 
 // boundaryOf returns the boundary of a request, or nil. The generated names of locations and

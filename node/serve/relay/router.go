@@ -3,13 +3,13 @@ package relay
 import (
 	"context"
 	"net"
-	"net/http"
 	"sync"
 	"sync/atomic"
 
 	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/configs/nodefile"
+	"meridian/gateway/wire/h1"
 	"meridian/internal/random"
 	"meridian/node/base/members"
 	"meridian/node/observe/readiness"
@@ -51,7 +51,7 @@ type Router struct {
 	reported     atomic.Pointer[reportedBackends]
 
 	mu         sync.Mutex
-	transports map[cluster.NodeID]*http.Transport
+	transports map[cluster.NodeID]*h1.Transport
 }
 
 // New returns a Router that knows no other nodes yet.
@@ -60,7 +60,7 @@ func New(o Options) *Router {
 		ready := &readiness.State{}
 		o.Readiness = func() *readiness.State { return ready }
 	}
-	rt := &Router{opts: o, transports: map[cluster.NodeID]*http.Transport{}}
+	rt := &Router{opts: o, transports: map[cluster.NodeID]*h1.Transport{}}
 	rt.SetNodeIDs(nil)
 	return rt
 }

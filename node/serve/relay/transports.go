@@ -7,6 +7,7 @@ import (
 
 	"meridian/cluster"
 	"meridian/gateway/peerlink"
+	"meridian/gateway/wire/h1"
 )
 
 // RelayTransport returns the transport to the named node, or nil if the node is not
@@ -34,7 +35,7 @@ func (rt *Router) RelayTransport(node string) http.RoundTripper {
 
 // retire makes later requests to a node use new connections. Those of t are closed as they
 // become idle.
-func (rt *Router) retire(id cluster.NodeID, t *http.Transport) {
+func (rt *Router) retire(id cluster.NodeID, t *h1.Transport) {
 	rt.mu.Lock()
 	if rt.transports[id] == t {
 		delete(rt.transports, id)

@@ -63,7 +63,7 @@ func qualify(service *configs.Service, s string) (dnswire.Name, error) {
 func Describe(l *snapshot.Live, q dnsserver.Question, reply dnsserver.Reply) (api.ResolveResult, *routing.Trace) {
 	out := api.ResolveResult{
 		Name: string(q.Name), Type: dnswire.TypeName(q.Type), Resolver: q.Resolver.String(),
-		Rcode: reply.Rcode, Scope: int(reply.Scope), Generation: l.Number,
+		Rcode: reply.Rcode, Scope: int(reply.Scope), Generation: l.Number, TTL: reply.NegativeTTL,
 	}
 	if q.Client.IsValid() {
 		out.Client = q.Client.Masked().String()
@@ -73,17 +73,44 @@ func Describe(l *snapshot.Live, q dnsserver.Question, reply dnsserver.Reply) (ap
 		out.TTL = r.TTL
 	}
 	if !reply.Decided {
+		out.Why = whyWithoutProfile(&out)
 		return out, nil
 	}
 	trace := l.Snapshot.Explain(&reply.Query)
-	if len(out.Answers) > 0 {
-		trace.Outcome.TTL = out.TTL // for a flattened name it may be less than the profile's
-	}
+	trace.Outcome.TTL = out.TTL // for a flattened name or a negative answer, it differs from the profile's
 	out.Profile, out.Block = string(trace.Profile), trace.Block
-	out.TTL, out.Reason = trace.Outcome.TTL, trace.Outcome.Reason.String()
+	out.Reason, out.Why = trace.Outcome.Reason.String(), why(trace.Outcome.Reason)
+	if l.Snapshot.ProfileStatus(reply.Query.Profile) == routing.Disabled {
+		out.Why = "the profile is disabled"
+	}
 	out.Endpoints = trace.Outcome.Endpoints
 	if len(trace.Geo) > 0 {
 		out.Geo = string(trace.Geo[0])
 	}
 	return out, trace
+}
+
+// why explains the answer of a profile.
+func why(reason routing.Reason) string {
+	return map[routing.Reason]string{
+		routing.ReasonAvailable:  "selected from the available endpoints",
+		routing.ReasonDrill:      "only endpoints that are drained or in a drill are left",
+		routing.ReasonFailOpen:   "only unhealthy endpoints are left",
+		routing.ReasonNoMatch:    "no usable endpoint is mapped to this client",
+		routing.ReasonNoAddress:  "no enabled endpoint has a known address",
+		routing.ReasonOff:        "all endpoints that this client may use are disabled",
+		routing.ReasonNoMajority: "this node is out of contact with too many locations",
+	}[reason]
+}
+
+// whyWithoutProfile explains an answer that no profile has decided.
+func whyWithoutProfile(r *api.ResolveResult) string {
+	if len(r.Answers) > 0 {
+		return "static record in the zone"
+	}
+	return map[string]string{
+		"NXDOMAIN": "the name does not exist",
+		"NOERROR":  "this server has no " + r.Type + " record for the name",
+		"REFUSED":  "the name is not in a zone that this server answers for this resolver",
+	}[r.Rcode]
 }

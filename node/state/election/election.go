@@ -49,6 +49,7 @@ type profile struct {
 	switching   time.Time // when a switchover was last incomplete
 	closedSince time.Time // when it learned that Record.Closed has its present value
 	failedSince time.Time // when the active location failed; zero if it has not
+	apartAt     time.Time // when its gateways were last out of contact, if they need no lease
 	inServiceAt time.Time // when the active location was last not disabled
 	awaited     Locations // see Result
 

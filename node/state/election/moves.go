@@ -138,6 +138,9 @@ func (e *Election) assessActive(p *profile) Candidate {
 // trackFailure sets p.failedSince. A gateway that is shutting down fails its probes, but still serves.
 func (e *Election) trackFailure(p *profile) {
 	at := p.effective.Location
+	if !e.byMajority && p.view.HasGatewaysIn(at) && e.isSilent(at) && p.Record.Closed == 0 {
+		p.apartAt = e.now
+	}
 	leaving := e.anyGateway(at, func(s *Status) bool { return s.Leaving && !s.Profiles[p.name].Broken })
 	switch heard := e.lastHeard(at); {
 	case e.assessActive(p).Fitness != Failed, p.effective.Switchover.To != "":
@@ -156,9 +159,12 @@ func (e *Election) trackFailure(p *profile) {
 // measure that for their backends. They have to agree, because a gateway that stops or starts can look
 // as if only its backends were down, between the changes of the two health statuses.
 // What a node sees without a majority may be its own fault, so the delay starts again afterwards.
+// A location that serves without a lease may have been working while it was out of contact, and the standby's
+// replica may have fallen behind. Its health status therefore gets time to recover.
 func (e *Election) hasWaited(p *profile, active Candidate) bool {
 	confirmed := active.Confirmed && e.broken(p, active.Location)
-	return e.now.Sub(e.majorityAt) >= p.view.Delay && (confirmed || e.now.Sub(p.failedSince) >= p.view.Delay)
+	failed := e.now.Sub(p.failedSince) >= p.view.Delay && e.now.Sub(p.apartAt) >= max(p.view.Delay, maxRecovery)
+	return e.now.Sub(e.majorityAt) >= p.view.Delay && (confirmed || failed)
 }
 
 // broken reports whether a gateway of a location says that its backends are down, and none says that one works.

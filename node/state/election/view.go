@@ -49,6 +49,13 @@ type View struct {
 	FollowsPrimary bool // it has primaryCheck
 }
 
+// Replaces reports whether overrides have taken a location out of service, and left another that could take over.
+func (v *View) Replaces(location routing.LocationName) bool {
+	remains := func(c Candidate) bool { return c.Location != location && c.Fitness != Disabled }
+	fitness := v.candidate(location).Fitness
+	return (fitness == Disabled || fitness == Withdrawn) && slices.ContainsFunc(v.Candidates, remains)
+}
+
 // hasGateways reports whether any location serves the profile through gateways.
 func (v *View) hasGateways() bool {
 	return slices.ContainsFunc(v.Candidates, func(c Candidate) bool { return c.Gateways || c.ExpectsNodes })

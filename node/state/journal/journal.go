@@ -49,6 +49,9 @@ type Journal struct {
 	caughtUp    time.Time                                       // see catchUpTime
 	transitions map[healthprobe.TargetID]healthprobe.Transition // latest transitions seen by this node's prober
 	incidents   map[healthprobe.TargetID]api.Incident
+	faults      map[string][]string // the kinds of the open faults, by subject
+
+	planned map[healthprobe.TargetID]plannedTarget
 }
 
 // New returns an empty Journal.
@@ -58,6 +61,8 @@ func New(o Options) *Journal {
 		opts:        o,
 		transitions: map[healthprobe.TargetID]healthprobe.Transition{},
 		incidents:   map[healthprobe.TargetID]api.Incident{},
+		faults:      map[string][]string{},
+		planned:     map[healthprobe.TargetID]plannedTarget{},
 	}
 }
 
@@ -84,6 +89,7 @@ func (j *Journal) AddToTimeline(e api.Event) {
 func (j *Journal) add(e api.Event, toTimeline bool) {
 	e = redact.Value(j.opts.Redactor, e)
 	e.Classify()
+	j.trackFault(&e)
 	logged := e
 	logged.At = time.Now().UTC()
 	if e.ID = j.Append(logged); toTimeline {
@@ -142,6 +148,7 @@ func (j *Journal) Published(prev, next *snapshot.Live) {
 		changed = next.Snapshot.Changed(prev.Snapshot)
 	} else {
 		j.Event(catalogue.PlanPublished, "plan", "plan %d from %s is active (%.12s)", next.Serial, next.Source, next.Service.Hash)
+		j.recordRemovals(prev, next)
 	}
 	isNew := !j.catchingUp()
 	for _, id := range next.ChangedTargets() {
@@ -170,23 +177,31 @@ func (j *Journal) healthChanged(id healthprobe.TargetID, from, to routing.Health
 	last, changedBefore := j.incidents[id]
 	j.incidents[id] = in
 	j.mu.Unlock()
-	e := api.Event{Kind: "target_" + to.String(), Subject: "target/" + string(id), Text: fmt.Sprintf("%s is %s", id, to)}
-	if known {
-		e.Reason = cmp.Or(t.Detail, string(t.Reason))
-		e.Text += ": " + e.Reason
-		if to == routing.Down {
-			e.Began = in.FirstProbe
-		}
-	} else if d := l.Statuses[id]; d.Up+d.Down > 0 { // the timeline takes the cause from a node that saw it
-		e.Text += fmt.Sprintf(": of %s, %d voted down and %d up", api.Counted(d.Electors, "location"), d.Down, d.Up)
-	}
-	if from == routing.Unchecked && to == routing.Down && !changedBefore {
+	e := healthEvent(l, id, to, t, known)
+	if e.Planned = j.trackPlanned(l, id, to, in.FirstProbe); e.Planned && to == routing.Down {
+		e.Text += DuringPlannedWork
+	} else if from == routing.Unchecked && to == routing.Down && !changedBefore {
 		e.Text += "," + api.FirstHealthCheck
 	}
 	firstUp := from == routing.Unchecked && to == routing.Up && (!changedBefore || last.To == in.To)
 	isNew = !firstUp && (known || !j.catchingUp())
 	j.add(e, isNew)
 	return isNew
+}
+
+// healthEvent describes a new health status. If known is true, t is the transition that this node has seen.
+func healthEvent(l *snapshot.Live, id healthprobe.TargetID, to routing.Health, t healthprobe.Transition, known bool) api.Event {
+	e := api.Event{Kind: "target_" + to.String(), Subject: "target/" + string(id), Text: fmt.Sprintf("%s is %s", id, to)}
+	if known {
+		e.Reason = cmp.Or(t.Detail, string(t.Reason))
+		e.Text += ": " + e.Reason
+		if to == routing.Down {
+			e.Began = api.Instant(t.First)
+		}
+	} else if d := l.Statuses[id]; d.Up+d.Down > 0 { // the timeline takes the cause from a node that saw it
+		e.Text += fmt.Sprintf(": of %s, %d voted down and %d up", api.Counted(d.Electors, "location"), d.Down, d.Up)
+	}
+	return e
 }
 
 // addProfiles adds the changed profiles that depend on a target to its incident.
@@ -206,7 +221,10 @@ func (j *Journal) tierEvent(prev, next *snapshot.Live, id routing.ProfileID, toT
 	}
 	name := next.Snapshot.Plan().Profiles[id].Name
 	text := fmt.Sprintf("profile %s now returns %s (previously %s)", name, describeTier(is), describeTier(was))
-	j.add(api.Event{Kind: "profile_" + ServingOf(is), Subject: "profile/" + string(name), Text: text}, toTimeline)
+	e := api.Event{Kind: "profile_" + ServingOf(is), Subject: "profile/" + string(name), Text: text}
+	e.Planned = next.Snapshot.ProfileSwitch(id) == routing.Off ||
+		prev.Snapshot.ProfileSwitch(id) == routing.Off && is == routing.TierAvailable
+	j.add(e, toTimeline)
 }
 
 // describeTier describes the answers of a profile whose best endpoints are in tier t.
@@ -372,12 +390,16 @@ func EffectiveText(e *intent.Effective) string {
 
 // ByWhom returns a suffix that names the author of an override, or the plan if h is nil.
 func ByWhom(h *intent.Held) string {
-	switch {
-	case h == nil:
+	if h == nil {
 		return ", as set in the plan"
-	case h.Reason != "":
-		return ", by " + api.DescribeCaller(h.By) + ": " + h.Reason
-	default:
-		return ", by " + api.DescribeCaller(h.By)
 	}
+	return Attribution(h.By, h.Reason)
+}
+
+// Attribution returns the end of a sentence that names the author of a change, and the reason if there is one.
+func Attribution(by, reason string) string {
+	if reason == "" {
+		return ", by " + api.DescribeCaller(by)
+	}
+	return ", by " + api.DescribeCaller(by) + ": " + reason
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 
 	"meridian/admin/api"
 	"meridian/cluster/intent"
@@ -85,6 +86,21 @@ func commandText(values []*intent.Held, l *snapshot.Live) string {
 		return presentText(h.Target(), l) + ", after the override was cleared" + strings.TrimPrefix(ByWhom(h), ",")
 	}
 	return strings.Join(set, ", and ") + ByWhom(h)
+}
+
+// OverrideText describes an override with its end and its author. elapsed is the time since its age was taken.
+func OverrideText(h *intent.Held, elapsed time.Duration) string {
+	text := valueText(h.Target(), h.Text)
+	if h.Layer == intent.Drill {
+		text += " in a drill"
+	}
+	if ramp, _ := h.Ramp(); ramp.Over > 0 && !ramp.Ended {
+		return text + " in a gradual return" + ByWhom(h)
+	}
+	if h.For == 0 {
+		return text + " until further notice" + ByWhom(h)
+	}
+	return text + " for another " + max(0, h.Left()-elapsed).Round(time.Second).String() + ByWhom(h)
 }
 
 // presentText describes the effective value of a setting, apart from drills.

@@ -59,6 +59,7 @@ type Publisher struct {
 	current    atomic.Pointer[snapshot.Live]
 	isolated   atomic.Bool               // this node has lost contact with most locations
 	learned    atomic.Pointer[rtt.Table] // the newest learned table
+	waitingRow atomic.Pointer[localRow]  // this node's newest probe results, until they are counted
 	checkTable chan struct{}             // requests a check whether the client table is out of date
 
 	// decisions is a copy of statuses, for other goroutines.
@@ -160,7 +161,7 @@ func (p *Publisher) run() {
 			p.publish()
 			p.sendRow()
 		case <-p.recount.C:
-			p.decideHealth(time.Now())
+			p.countVotes(time.Now())
 			p.publish()
 		case now := <-warmUps.C:
 			p.warmUp(now)
@@ -207,6 +208,7 @@ func (p *Publisher) publish() {
 func (p *Publisher) publishFrom(base *snapshot.Live) {
 	p.dirty = false
 	start := time.Now()
+	p.quorum.Unsettle(start) // the subjects depend on the plan, the addresses and the drills
 	prev := p.current.Load()
 	overrides := p.hooks.Overrides()
 	now := time.Now()
@@ -309,6 +311,16 @@ func (p *Publisher) subjects(g *snapshot.Generation) []healthprobe.Subject {
 	return g.Subjects(p.addresses, p.drilledVoter())
 }
 
+// countVotes re-evaluates the quorum, unless the result would be the same.
+func (p *Publisher) countVotes(now time.Time) {
+	if p.dirty || !p.quorum.Settled(now) {
+		p.decideHealth(now)
+		return
+	}
+	p.uncounted = false
+	p.recount.Reset(quorumInterval)
+}
+
 // decideHealth re-evaluates the quorum for all targets.
 func (p *Publisher) decideHealth(now time.Time) {
 	p.uncounted = false
@@ -401,7 +413,7 @@ func (p *Publisher) annotate(source, rejected string, durable bool) {
 // observeLocal counts this node's probe results.
 func (p *Publisher) observeLocal(now time.Time, row healthprobe.Row) {
 	p.receiveLocal(now, row)
-	p.decideHealth(now)
+	p.countVotes(now)
 }
 
 func (p *Publisher) receiveLocal(now time.Time, row healthprobe.Row) {
@@ -416,7 +428,9 @@ func (p *Publisher) receiveLocal(now time.Time, row healthprobe.Row) {
 // health statuses.
 func (p *Publisher) sendRow() {
 	if p.row != nil {
-		p.quorum.Stamp(p.row)
+		if !p.quorum.Settled(time.Now()) { // otherwise the statuses are those of receiveLocal
+			p.quorum.Stamp(p.row)
+		}
 		p.hooks.SendRow(*p.row)
 		p.row = nil
 	}

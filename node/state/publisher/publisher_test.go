@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"meridian/dnsserver"
+	"meridian/healthprobe"
 	"meridian/internal/network/dnswire"
 	"meridian/internal/network/resolver"
 	"meridian/internal/testing/clocktest"
@@ -166,5 +167,21 @@ func TestForgottenNames(t *testing.T) {
 	}
 	if s.adopt(two, true, ""); len(s.addresses) != 0 {
 		t.Errorf("other plan: got %v, want nothing", s.addresses)
+	}
+}
+
+// A publisher that has fallen behind counts only the newest of this node's rows.
+func TestWaitingRowsAreCountedOnce(t *testing.T) {
+	s := newTestPublisher(t)
+	var counted []uint64
+	for _, n := range []uint64{1, 2, 4, 3} {
+		row := healthprobe.Row{Observer: "self", Location: "here", N: n}
+		s.ObserveLocal(row, func(*healthprobe.Quorum) { counted = append(counted, n) })
+	}
+	s.Start(s.hooks)
+	defer s.Stop()
+	s.Flush()
+	if want := []uint64{4}; !slices.Equal(counted, want) {
+		t.Errorf("got rows %v counted, want %v", counted, want)
 	}
 }

@@ -114,11 +114,29 @@ func (p *Publisher) source() string {
 // ObserveLocal counts this node's probe results and sends them to the other nodes.
 // Once they are counted, it calls then on the publisher's goroutine. then must not
 // retain the quorum.
+//
+// Of the rows that are waiting, only the newest is counted. Counting takes time for each target, so
+// a busy node with a large plan would otherwise fall behind, and delay overrides and failovers.
 func (p *Publisher) ObserveLocal(row healthprobe.Row, then func(*healthprobe.Quorum)) {
+	for next := (&localRow{row, then}); next != nil; {
+		replaced := p.waitingRow.Swap(next)
+		if replaced != nil && replaced.N <= next.N {
+			replaced = nil
+		}
+		next = replaced // a newer row from another goroutine is put back
+	}
 	p.enqueue(func(p *Publisher) {
-		p.observeLocal(time.Now(), row)
-		then(&p.quorum)
+		if newest := p.waitingRow.Swap(nil); newest != nil {
+			p.observeLocal(time.Now(), newest.Row)
+			newest.then(&p.quorum)
+		}
 	})
+}
+
+// localRow holds the arguments of ObserveLocal.
+type localRow struct {
+	healthprobe.Row
+	then func(*healthprobe.Quorum)
 }
 
 // ObservePeers counts the probe results of other nodes, and discards those of the

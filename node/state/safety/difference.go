@@ -221,13 +221,14 @@ func textOf(d *api.AnswerChanges) string {
 	if d.Skipped > 0 {
 		parts = append(parts, api.Counted(d.Skipped, "profile")+" not compared")
 	}
-	lines := []string{strings.Join(parts, ", ")}
+	var examples []string
 	for _, p := range d.Profiles {
 		for _, e := range p.Examples {
-			lines = append(lines, fmt.Sprintf("  %s: %s (%s): %s -> %s", p.Name, e.Client, e.Geo, e.Before, e.After))
+			examples = append(examples, fmt.Sprintf("%s: %s (%s): %s -> %s", p.Name, e.Client, e.Geo, e.Before, e.After))
 		}
 	}
-	lines = slices.Concat(lines, firstLines(d.Zone, "more record"), firstLines(d.Gateway, "more gateway change"), firstLines(d.Other, "more change"))
+	lines := slices.Concat([]string{strings.Join(parts, ", ")}, firstLines(examples, "more example"),
+		firstLines(d.Zone, "more record"), firstLines(d.Gateway, "more gateway change"), firstLines(d.Other, "more change"))
 	return strings.Join(lines, "\n")
 }
 

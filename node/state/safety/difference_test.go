@@ -1,6 +1,7 @@
 package safety
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -124,5 +125,13 @@ profiles:
 		if d := Compare(nodetest.Live(t, document), nodetest.Compile(t, strings.Replace(document, address, "192.0.2.9", 1))); len(d.Profiles) != 1 {
 			t.Errorf("replacing %s: got %q, want a changed profile", address, d.Text)
 		}
+	}
+}
+
+func TestExamplesOfManyProfilesAreLimited(t *testing.T) {
+	one := api.ProfileChange{Name: "shop", Examples: make([]api.AnswerChange, maxExamples)}
+	text := textOf(&api.AnswerChanges{Profiles: slices.Repeat([]api.ProfileChange{one}, 40)})
+	if strings.Count(text, "\n") != maxLines+1 || !strings.HasSuffix(text, "and 100 more examples") {
+		t.Errorf("got\n%s\nwant %d examples, and the number of the others", text, maxLines)
 	}
 }

@@ -22,7 +22,7 @@ func (g *Generation) LocationOf(m *configs.Monitor) routing.LocationName {
 	return g.LocationNear(m.Position)
 }
 
-// DisplayName returns the name of a location as the document spells it.
+// DisplayName returns the name of a location as the document spells it. Messages use the ID instead.
 func (g *Generation) DisplayName(name routing.LocationName) string {
 	if id, known := g.Structure.LocationID(name); known {
 		return cmp.Or(g.Service.Plan.Locations[id].Display, string(name))
@@ -53,6 +53,25 @@ func (l *Live) GatewaysLost(name routing.LocationName) bool {
 		}
 	}
 	return true
+}
+
+// ExpectedDown reports whether planned work can explain the failed checks of a target, because operators have
+// disabled what it serves, or because a gateway fails them on purpose.
+func (l *Live) ExpectedDown(m *configs.Monitor) bool {
+	_, known := l.Structure.ProfileID(m.Profile)
+	return l.Assess(m.Location).Disabled() || known && l.AssessEndpoint(m.Position).Disabled() || l.FailsOnPurpose(m)
+}
+
+// FailsOnPurpose reports whether gateways fail the checks of a target, as they do in maintenance. A gateway that is
+// out of service also fails those of the endpoints that have its address. It passes its own, so their failure is real.
+func (l *Live) FailsOnPurpose(m *configs.Monitor) bool {
+	profile, known := l.Structure.ProfileID(m.Profile)
+	if !known || m.Gateway != "" {
+		return false
+	}
+	return l.MaintenanceOf(profile) != nil || slices.ContainsFunc(l.Service.Gateways, func(gw configs.Gateway) bool {
+		return l.hasGatewayAddress(m, gw.Location) && l.AssessFor(profile, gw.Location).OutOfService()
+	})
 }
 
 // AnsweredAmong returns the best of some endpoints that a profile can still return to a client. If

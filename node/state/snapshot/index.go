@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"meridian/configs"
+	"meridian/gateway/backend"
 	"meridian/healthprobe"
 	"meridian/internal/network/dnswire"
 	"meridian/routing"
@@ -36,6 +37,8 @@ type index struct {
 	Unprobed     map[dnswire.Name]routing.EndpointID // host names that are returned unflattened and without probes, each with one endpoint that uses it
 	Backends     []string                            // the names of Service.Backends, in lower case
 	BackendAt    map[string]int                      // index into Service.Backends, by name
+	isBackend    map[string]bool                     // by name in lower case
+	pools        map[string]*backend.Pool            // by name in lower case
 	LargestTTL   time.Duration                       // among the profiles that return locations
 	DrainTTL     time.Duration                       // the largest TTL that a stopping gateway waits for
 	singleActive []routing.ProfileID
@@ -62,11 +65,7 @@ func newIndex(s *configs.Service) index {
 			x.singleActive = append(x.singleActive, id)
 		}
 	}
-	x.BackendAt = make(map[string]int, len(s.Backends))
-	for i := range s.Backends {
-		x.BackendAt[s.Backends[i].Name] = i
-		x.Backends = append(x.Backends, strings.ToLower(s.Backends[i].Name))
-	}
+	x.addBackends(s)
 	for i := range s.Monitors {
 		m := &s.Monitors[i]
 		x.Monitor[m.ID], x.hashes[healthprobe.TargetHash(m.ID)] = m, m.ID
@@ -78,6 +77,27 @@ func newIndex(s *configs.Service) index {
 		x.byGateway[m.Gateway] = append(x.byGateway[m.Gateway], m.ID)
 	}
 	return x
+}
+
+func (x *index) addBackends(s *configs.Service) {
+	x.BackendAt, x.isBackend = make(map[string]int, len(s.Backends)), make(map[string]bool, len(s.Backends))
+	for i := range s.Backends {
+		name := strings.ToLower(s.Backends[i].Name)
+		x.BackendAt[s.Backends[i].Name], x.isBackend[name] = i, true
+		x.Backends = append(x.Backends, name)
+	}
+	x.pools = make(map[string]*backend.Pool, len(s.Pools))
+	for i := range s.Pools {
+		x.pools[strings.ToLower(s.Pools[i].Name)] = &s.Pools[i]
+	}
+}
+
+// MembersOf returns the members of a pool, or nil if there is no such pool.
+func (g *Generation) MembersOf(pool string) []backend.Member {
+	if p := g.Index.pools[strings.ToLower(pool)]; p != nil {
+		return p.Members
+	}
+	return nil
 }
 
 func (x *index) addProfiles(s *configs.Service) {

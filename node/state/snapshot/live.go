@@ -82,36 +82,45 @@ func (l *Live) ChangedTargets() []healthprobe.TargetID {
 }
 
 // DependentProfiles returns the names and the largest TTL of the changed profiles that depend
-// on a target.
+// on a target. changed must be sorted.
 func (l *Live) DependentProfiles(id healthprobe.TargetID, changed []routing.ProfileID) (ttl uint32, names []string) {
 	m := l.Index.Monitor[id]
 	if m == nil {
 		return 0, nil
 	}
-	for _, p := range changed {
+	for _, p := range l.dependentsAmong(changed, m) {
 		profile := &l.Snapshot.Plan().Profiles[p]
-		if l.dependsOn(p, m, 0) {
-			names = append(names, string(profile.Name))
-			ttl = max(ttl, profile.TTL)
-		}
+		names, ttl = append(names, string(profile.Name)), max(ttl, profile.TTL)
 	}
 	return ttl, names
 }
 
-// dependsOn reports whether the health of a target can affect a profile.
-func (l *Live) dependsOn(p routing.ProfileID, m *configs.Monitor, depth int) bool {
-	if own, _ := l.Structure.Endpoint(m.Position); m.Gateway == "" && own == p {
-		return true
+// dependentsAmong returns the profiles in a sorted list that the health of a target can affect. The targets of
+// thousands of endpoints can change together, so it starts from an endpoint instead of testing every profile.
+func (l *Live) dependentsAmong(profiles []routing.ProfileID, m *configs.Monitor) []routing.ProfileID {
+	if m.Gateway != "" {
+		return slices.DeleteFunc(slices.Clone(profiles), func(p routing.ProfileID) bool { return !l.usesGateway(p, m, 0) })
 	}
+	own, _ := l.Structure.Endpoint(m.Position)
+	found := routing.WalkProfiles(own, func(p routing.ProfileID) []routing.ProfileID { return l.Index.allParents[p] }, nil)
+	slices.Sort(found)
+	return slices.DeleteFunc(found, func(p routing.ProfileID) bool {
+		_, listed := slices.BinarySearch(profiles, p)
+		return !listed
+	})
+}
+
+// usesGateway reports whether a profile can return the gateway that m checks.
+func (l *Live) usesGateway(p routing.ProfileID, m *configs.Monitor, depth int) bool {
 	return slices.ContainsFunc(l.Snapshot.Plan().Profiles[p].Endpoints, func(e routing.Endpoint) bool {
 		switch t := &e.Target; t.Kind {
 		case routing.TargetLocation:
-			return m.Gateway != "" && m.Location == t.Location
+			return m.Location == t.Location
 		case routing.TargetGateway:
-			return m.Gateway != "" && m.Gateway == t.Node
+			return m.Gateway == t.Node
 		case routing.TargetProfile:
 			child, _ := l.Structure.ProfileID(t.Profile)
-			return depth < routing.MaxDepth && l.dependsOn(child, m, depth+1)
+			return depth < routing.MaxDepth && l.usesGateway(child, m, depth+1)
 		case routing.TargetName, routing.TargetAddress:
 		}
 		return false

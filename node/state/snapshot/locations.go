@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"net/netip"
 	"slices"
-	"strings"
 	"time"
 
 	"meridian/admin/api"
@@ -12,7 +11,6 @@ import (
 	"meridian/configs"
 	"meridian/healthprobe"
 	"meridian/internal/drill"
-	"meridian/internal/network/dnswire"
 	"meridian/routing"
 )
 
@@ -75,11 +73,10 @@ func (l *Live) Inside(name routing.LocationName, a netip.Addr) bool {
 	return false
 }
 
-// DirectHost reports whether a host is a location's direct name.
-func (l *Live) DirectHost(host string, here routing.LocationName) bool {
-	name := l.Service.Name + "-" + string(here) + "-01.direct."
-	rest, ok := strings.CutPrefix(host, name)
-	return ok && dnswire.Name(rest+".") == l.Service.Zones[0].Origin
+// IsDirect reports whether a host is a direct name of any service and location.
+func (l *Live) IsDirect(host string) bool {
+	_, ok := l.Service.DirectName(host)
+	return ok
 }
 
 // ProfileOf returns the profile that a host name belongs to, which is the gateway profile for

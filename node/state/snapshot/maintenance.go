@@ -68,7 +68,7 @@ func (f *Folding) BackendsInMaintenance() map[string]bool {
 
 // SharedBackends lists the backends of a service that are also used by services that are not in maintenance.
 func (f *Folding) SharedBackends(service routing.ProfileID) []string {
-	own := f.backendsOf(f.Service.Uses[service])
+	own := f.BackendsOf(f.Service.Uses[service])
 	_, used := f.splitBackends(func(id routing.ProfileID) bool { return id == service || f.MaintenanceOf(id) != nil })
 	return slices.DeleteFunc(slices.Clone(f.Index.Backends), func(name string) bool { return !own[name] || !used[name] })
 }
@@ -85,11 +85,11 @@ func (g *Generation) splitBackends(match func(routing.ProfileID) bool) (matching
 			to.APIs, to.Listeners = append(to.APIs, uses.APIs...), append(to.Listeners, uses.Listeners...)
 		}
 	}
-	return g.backendsOf(in), g.backendsOf(out)
+	return g.BackendsOf(in), g.BackendsOf(out)
 }
 
-// backendsOf returns the backends and pools that some APIs and listeners can reach.
-func (g *Generation) backendsOf(uses configs.Uses) map[string]bool {
+// BackendsOf returns the backends and pools that some APIs and listeners can reach.
+func (g *Generation) BackendsOf(uses configs.Uses) map[string]bool {
 	set, prefixes := map[string]bool{}, map[string]bool{} // prefixes of the names that policies compute
 	for _, i := range uses.Listeners {
 		for _, name := range g.Service.Listeners[i].Backends() {
@@ -97,12 +97,12 @@ func (g *Generation) backendsOf(uses configs.Uses) map[string]bool {
 		}
 	}
 	for _, i := range slices.Compact(slices.Sorted(slices.Values(uses.APIs))) {
-		set[strings.ToLower(g.Service.APIs[i].Backend)] = true
+		for _, name := range TargetsOfAPI(&g.Service.APIs[i]) {
+			set[strings.ToLower(name)] = true
+		}
 		for _, r := range referencesOf(&g.Service.APIs[i]) {
 			if r.Kind == policy.RefBackend && r.Computed {
 				prefixes[strings.ToLower(r.Name)] = true
-			} else if r.Kind == policy.RefBackend {
-				set[strings.ToLower(r.Name)] = true
 			}
 		}
 	}
@@ -110,24 +110,29 @@ func (g *Generation) backendsOf(uses configs.Uses) map[string]bool {
 	return set
 }
 
+// TargetsOfAPI returns the backends and pools that an API and its policies name.
+func TargetsOfAPI(a *pipeline.API) []string {
+	names := []string{a.Backend}
+	for _, r := range referencesOf(a) {
+		if r.Kind == policy.RefBackend && !r.Computed {
+			names = append(names, r.Name)
+		}
+	}
+	return names
+}
+
 // addReachable adds the backends and pools that have one of the prefixes to a set, and the members of its pools.
 func (g *Generation) addReachable(set, prefixes map[string]bool) {
-	reaches := func(name string) bool {
-		for prefix := range prefixes {
+	for prefix := range prefixes {
+		for _, name := range slices.AppendSeq(slices.Clone(g.Index.Backends), maps.Keys(g.Index.pools)) {
 			if strings.HasPrefix(name, prefix) {
 				set[name] = true
 			}
 		}
-		return set[name]
 	}
-	for _, name := range g.Index.Backends {
-		reaches(name)
-	}
-	for i := range g.Service.Pools {
-		if pool := &g.Service.Pools[i]; reaches(strings.ToLower(pool.Name)) {
-			for _, m := range pool.Members {
-				set[strings.ToLower(m.Backend)] = true
-			}
+	for _, name := range slices.Collect(maps.Keys(set)) {
+		for _, m := range g.MembersOf(name) {
+			set[strings.ToLower(m.Backend)] = true
 		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 type nesting struct {
 	first             []routing.EndpointID   // by ProfileID
 	parents, children [][]routing.ProfileID  // by ProfileID
+	allParents        [][]routing.ProfileID  // like parents, but including generated profiles
 	homes             []routing.LocationName // by EndpointID, as in routing.Plan.Homes
 	positions         []routing.LocationName // like homes, but including configs.Service.Unbound
 	near              []routing.LocationName // like homes, but including every endpointLocation
@@ -23,6 +24,7 @@ type nesting struct {
 func newNesting(s *configs.Service) nesting {
 	profiles := s.Plan.Profiles
 	n := nesting{parents: make([][]routing.ProfileID, len(profiles)), children: make([][]routing.ProfileID, len(profiles)), homes: s.Plan.Homes()}
+	n.allParents = make([][]routing.ProfileID, len(profiles))
 	ids, next := map[routing.ProfileName]routing.ProfileID{}, routing.EndpointID(0)
 	for id := range routing.ProfileID(len(profiles)) {
 		ids[profiles[id].Name], n.first = id, append(n.first, next)
@@ -30,9 +32,11 @@ func newNesting(s *configs.Service) nesting {
 	}
 	for id := range routing.ProfileID(len(profiles)) {
 		for i := range profiles[id].Endpoints {
-			if t := &profiles[id].Endpoints[i].Target; t.Kind == routing.TargetProfile && !s.Derived[profiles[id].Name] {
+			if t := &profiles[id].Endpoints[i].Target; t.Kind == routing.TargetProfile {
 				child := ids[t.Profile]
-				n.parents[child], n.children[id] = append(n.parents[child], id), append(n.children[id], child)
+				if n.allParents[child] = append(n.allParents[child], id); !s.Derived[profiles[id].Name] {
+					n.parents[child], n.children[id] = append(n.parents[child], id), append(n.children[id], child)
+				}
 			}
 		}
 	}

@@ -204,7 +204,7 @@ func (g *Generation) explainNeverChosen(n *NeverChosen) string {
 	}
 	return fmt.Sprintf("location %s is never chosen by %s, because every %s with a known position ranks another location first, such as %s. "+
 		"It only gets failover traffic and a share of the clients whose position is unknown. Unless it is meant as a standby, %s",
-		g.DisplayName(n.Location), profiles, clients, g.DisplayName(plan.Locations[n.instead].Name), remedy)
+		n.Location, profiles, clients, plan.Locations[n.instead].Name, remedy)
 }
 
 // neverChosenWarnings returns a warning about the document for each location that

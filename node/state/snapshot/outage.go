@@ -67,6 +67,11 @@ func (g *Generation) isIn(m *configs.Monitor, location routing.LocationName) boo
 	if home := g.HomeOf(m); home != "" {
 		return home == location
 	}
+	return g.hasGatewayAddress(m, location)
+}
+
+// hasGatewayAddress reports whether a target has the address or host name of one of a location's gateways.
+func (g *Generation) hasGatewayAddress(m *configs.Monitor, location routing.LocationName) bool {
 	return slices.ContainsFunc(g.Index.byLocation[location], func(id healthprobe.TargetID) bool {
 		gateway := g.Index.Monitor[id]
 		return gateway.Addr == m.Addr && (m.Addr.IsValid() || gateway.Host == m.Host)
@@ -113,7 +118,7 @@ func (l *Live) DownForDrill(target healthprobe.TargetID, now time.Time) string {
 	if id := l.OutageOf(target); id != "" {
 		return id
 	}
-	recovery := time.Duration(max(1, m.Check.Rise)+1)*m.Check.Interval + m.Check.Timeout
+	recovery := RecoveryTime(m)
 	for i := range l.Overrides {
 		h := &l.Overrides[i]
 		if h.Layer != intent.Drill || !h.Clear && !h.Ended() || h.Age-h.For+now.Sub(l.Folded) > recovery {
@@ -124,6 +129,11 @@ func (l *Live) DownForDrill(target healthprobe.TargetID, now time.Time) string {
 		}
 	}
 	return ""
+}
+
+// RecoveryTime returns how long probes may need to find that a target works again.
+func RecoveryTime(m *configs.Monitor) time.Duration {
+	return time.Duration(max(1, m.Check.Rise)+1)*m.Check.Interval + m.Check.Timeout
 }
 
 // covers reports whether an outage drill of an object affects a target.

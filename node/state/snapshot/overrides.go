@@ -1,12 +1,10 @@
 package snapshot
 
 import (
-	"slices"
 	"strconv"
 	"strings"
 
 	"meridian/cluster/intent"
-	"meridian/gateway/backend"
 	"meridian/healthprobe"
 	"meridian/internal/drill"
 	"meridian/routing"
@@ -85,7 +83,7 @@ func (g *Generation) PlanText(t intent.Target) (text string, known bool) {
 
 // planBackend is PlanText for a backend, whose name is in lower case.
 func (g *Generation) planBackend(name string, p intent.Property) (text string, known bool) {
-	known = slices.ContainsFunc(g.Service.Backends, func(b backend.Backend) bool { return strings.EqualFold(b.Name, name) })
+	known = g.Index.isBackend[strings.ToLower(name)]
 	if p == intent.Breaker {
 		return "", known
 	}

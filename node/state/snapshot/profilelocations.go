@@ -28,7 +28,12 @@ func (o ProfileOverride) with(p intent.Property, e *intent.Effective) ProfileOve
 		o.Shed, o.By = max(o.Shed, shedOf(e)), cmp.Or(o.By, e.Drill, e.By)
 	case intent.DisableLocation:
 		o.Mode, o.outage = cmp.Or(drillModeOf(e.Drill), o.Mode), cmp.Or(outageID(e.Drill), o.outage)
-		if to := switchOf(e, True); to >= o.Switch && (to == routing.Off || e.Drill != nil) {
+		to := switchOf(e, True)
+		if to == routing.Off && e.By != nil && e.By.ByPlaybookDrill() {
+			// As in any drill, the location is still used if no other is up.
+			to, o.Mode = routing.Drill, cmp.Or(o.Mode, drill.Drain)
+		}
+		if to >= o.Switch && (to != routing.On || e.Drill != nil) {
 			o.Switch, o.By = to, cmp.Or(e.DecidingOverride(), o.By)
 		}
 	}

@@ -106,8 +106,11 @@ func (g *Generation) Targets() []healthprobe.Target {
 		}
 		_, t.EachAddress = g.Index.flattenedName(&g.Service.Monitors[i])
 		t.Location, t.Node = g.Index.subjects[i].Near, g.Service.Monitors[i].Gateway
-		if t.Check.Gateway && deep && t.Check.Path == gatewayconfig.StatusPath {
-			t.Check.Path += "?deep=1"
+		if t.Check.Gateway && t.Check.Path == gatewayconfig.StatusPath {
+			t.AnyHost = g.Index.subjects[i].Relays && t.Node == "" && t.Service == ""
+			if deep {
+				t.Check.Path += "?deep=1"
+			}
 		}
 		out = append(out, t)
 	}

@@ -58,7 +58,7 @@ const (
 	// firstLookupTimeout is how long a request waits for the first lookup of a name.
 	firstLookupTimeout = 2 * time.Second
 	// maxBackendNames is the maximum number of names that are kept up to date.
-	maxBackendNames = 4096
+	maxBackendNames = 1 << 16
 	// maxOtherNames is the maximum number of those names that do not belong to a backend of
 	// the plan.
 	maxOtherNames = 512

@@ -9,6 +9,7 @@ import (
 
 	"meridian/cluster"
 	"meridian/cluster/intent"
+	"meridian/configs"
 	"meridian/node/base/planhead"
 	"meridian/node/base/statefile"
 	"meridian/node/declare/plans/merge"
@@ -80,8 +81,8 @@ type Entry struct {
 	Incomplete bool `json:"-"`
 }
 
-// maxObjects limits Entry.Objects.
-const maxObjects = 2000
+// MaxObjects limits Entry.Objects.
+const MaxObjects = 2000
 
 func (p Entry) Version() intent.PlanVersion {
 	return intent.PlanVersion{Term: p.Term, Seq: p.Seq, Hash: p.Hash}
@@ -145,7 +146,7 @@ func (hs *History) Record(before, g *snapshot.Generation, h planhead.Head) {
 	entry.Bytes, entry.Lineage = g.Bundle.Size(), h.Lineage
 	if before != nil && !before.Provisional() && before.Bundle.Hash != g.Bundle.Hash {
 		changed := merge.Changed(before.Bundle, g.Bundle)
-		entry.Objects = slices.Clone(changed[:min(len(changed), maxObjects)])
+		entry.Objects = slices.Clone(changed[:min(len(changed), MaxObjects)])
 	}
 	hs.update(func(all []Entry) []Entry {
 		all = slices.DeleteFunc(all, func(p Entry) bool { return p.Version() == g.Version })
@@ -250,23 +251,26 @@ func (hs *History) writePlan(blob string, p *Plan) error {
 }
 
 // Read reads the document of a plan in the history from disk.
-func (hs *History) Read(v intent.PlanVersion) (*Plan, error) {
-	kept, err := hs.readPlan(historyBlob(v), v)
+func (hs *History) Read(v intent.PlanVersion) (*Plan, error) { return hs.ReadSimilar(v, nil) }
+
+// ReadSimilar is like Read, and is faster the more the document has in common with similar, which may be nil.
+func (hs *History) ReadSimilar(v intent.PlanVersion, similar *configs.Bundle) (*Plan, error) {
+	kept, err := hs.readPlan(historyBlob(v), v, similar)
 	if err == nil {
 		return kept, nil
 	}
-	if kept, otherErr := hs.readPlan(supersededBlob(v), v); otherErr == nil {
+	if kept, otherErr := hs.readPlan(supersededBlob(v), v, similar); otherErr == nil {
 		return kept, nil
 	}
 	return nil, fmt.Errorf("reading plan %d of term %d: %w", v.Seq, v.Term, err)
 }
 
-func (hs *History) readPlan(blob string, v intent.PlanVersion) (*Plan, error) {
+func (hs *History) readPlan(blob string, v intent.PlanVersion, similar *configs.Bundle) (*Plan, error) {
 	saved, err := hs.o.State.Disk().Load(blob)
 	if err != nil {
 		return nil, err
 	}
-	_, kept, err := decodePlan(saved.Data)
+	_, kept, err := decodePlan(saved.Data, similar)
 	if err != nil {
 		return nil, err
 	}

@@ -38,7 +38,7 @@ func (lg *LastGood) Read() (*Plan, error) {
 	if err != nil {
 		return nil, fmt.Errorf("reading the last known good plan: %w", err)
 	}
-	stored, kept, err := decodePlan(saved.Data)
+	stored, kept, err := decodePlan(saved.Data, nil)
 	lg.last = intent.PlanVersion{Term: stored.Term, Seq: uint64(stored.Serial)}
 	if err != nil {
 		return nil, fmt.Errorf("reading the last known good plan: %w", err)
@@ -83,7 +83,7 @@ func (lg *LastGood) Compile(kept *Plan) (*snapshot.Generation, error) {
 func (lg *LastGood) olderPlans(yield func(*Plan) bool) {
 	// Earlier releases did not record the plans that a standalone node loaded at start-up.
 	if g, err := lg.o.State.Disk().LoadPrevious(statefile.Plan); err == nil && !lg.o.Clustered {
-		if _, previous, err := decodePlan(g.Data); err == nil && !yield(previous) {
+		if _, previous, err := decodePlan(g.Data, nil); err == nil && !yield(previous) {
 			return
 		}
 	}

@@ -39,11 +39,12 @@ func Encode(v intent.PlanVersion, source string, b *configs.Bundle) ([]byte, err
 	return slices.Concat(bytes.TrimSuffix(head, []byte("null}")), bundle, []byte("}")), err
 }
 
-func decodePlan(data []byte) (stored storedPlan, kept *Plan, err error) {
+// decodePlan reuses the equal parts of similar, which may be nil.
+func decodePlan(data []byte, similar *configs.Bundle) (stored storedPlan, kept *Plan, err error) {
 	if err := json.Unmarshal(data, &stored); err != nil {
 		return stored, nil, err
 	}
-	b, err := configs.DecodeBundle(stored.Source, stored.Bundle)
+	b, err := configs.DecodeSuccessor(similar, stored.Source, stored.Bundle)
 	if err != nil {
 		return stored, nil, err
 	}
@@ -53,7 +54,7 @@ func decodePlan(data []byte) (stored storedPlan, kept *Plan, err error) {
 
 // Verify checks that data is the encoded plan with version v.
 func Verify(data []byte, v intent.PlanVersion) error {
-	_, kept, err := decodePlan(data)
+	_, kept, err := decodePlan(data, nil)
 	if err != nil {
 		return fmt.Errorf("reading the plan: %w", err)
 	}

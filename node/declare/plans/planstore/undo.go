@@ -66,7 +66,7 @@ func (c Changes) matching(matches func(object string) bool) (out []Entry) {
 	for _, e := range slices.Backward(c) {
 		if slices.ContainsFunc(e.Objects, matches) {
 			out = append(out, e)
-		} else if len(e.Objects) == maxObjects {
+		} else if len(e.Objects) == MaxObjects {
 			out = append(out, Entry{Incomplete: true})
 		}
 	}

@@ -61,7 +61,7 @@ func (x *Index) SecretProfiles(name string) []string { return x.dependents(secre
 // dependents lists the profiles that depend on any of the objects.
 func (x *Index) dependents(objects ...object) (profiles []string) {
 	reached, all := x.withUsers(objects), false
-	harmless := []string{"notifications", "drills", "safety", "access"}
+	harmless := []string{"notifications", "drills", "playbooks", "safety", "access"}
 	for o := range reached {
 		all = all || o.kind == product || o.kind == section && !slices.Contains(harmless, o.name)
 	}
