@@ -45,11 +45,11 @@ func (c *congestion) enter(ctx context.Context) bool {
 }
 
 // tick updates the strain once a second, given the delay of that timer. The lock is held.
-func (c *congestion) tick(now time.Time, delay time.Duration, distrusted bool) {
+func (c *congestion) tick(now time.Time, delay time.Duration, slow bool) {
 	step := int64(-1)
 	if delay > lateTimer || now.Sub(c.late) < beatEvery {
 		step = 2
-	} else if distrusted {
+	} else if slow {
 		step = 1
 	}
 	c.strain.Store(min(max(c.strain.Load()+step, 0), maxStrain))

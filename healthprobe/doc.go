@@ -44,8 +44,9 @@
 //
 // Targets with identical probes share them (share.go). One probe of a gateway also gives
 // the health of every service behind it (services.go), and stands for those with other host
-// names (hostgroup.go). A node can leave a target to the probes of others (standby.go). In a
-// large cluster, only a few probe a healthy target (assignment.go).
+// names (hostgroup.go). Many different checks of one gateway share connections (reuse.go).
+// A node can leave a target to the probes of others (standby.go). In a large cluster,
+// only a few probe a healthy target (assignment.go).
 //
 // Of this module, it imports only routing, arrivals, tlsclient, redact, backoff and panics.
 // Names are looked up through a Resolver that the caller provides.

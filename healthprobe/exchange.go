@@ -24,9 +24,12 @@ type exchange struct {
 	via    netip.Addr // if valid, the connection is made to this address instead
 	full   bool       // read a body even if the status is bad, and keep it
 
+	shared   *keptCheck // nil unless its connections are shared; see reuse.go
+	complete bool       // the whole response has been read
+
 	phase    phase
 	phases   Phases
-	cleanup  []func()
+	sockets  []ownedSocket
 	answered bool // the target has sent a packet
 	request  []byte
 	tls      *tls.ConnectionState
@@ -78,11 +81,7 @@ func (x *exchange) hostRejected() bool {
 // attempt runs one check of one address.
 func (p *NetProber) attempt(ctx context.Context, x *exchange) {
 	start := time.Now()
-	defer func() {
-		for _, closeSocket := range x.cleanup {
-			closeSocket()
-		}
-	}()
+	defer x.close()
 	if err := x.target.Check.Protocol.spec().probe(p, ctx, x); err != nil {
 		p.fail(ctx, x, err)
 	}
@@ -99,14 +98,32 @@ type socket interface {
 	Close() error
 }
 
+type ownedSocket struct {
+	socket
+	stop func() bool // of context.AfterFunc
+}
+
 // own interrupts a socket when ctx ends, and closes it when the exchange ends. Code that sets
 // another deadline must check ctx afterwards.
 func (x *exchange) own(ctx context.Context, s socket) {
 	stop := context.AfterFunc(ctx, func() { _ = s.SetDeadline(time.Unix(1, 0)) })
-	x.cleanup = append(x.cleanup, func() {
-		stop()
+	x.sockets = append(x.sockets, ownedSocket{s, stop})
+}
+
+// disown leaves the only socket of x open, and reports whether it could, because it has not been interrupted.
+func (x *exchange) disown() bool {
+	if !x.sockets[0].stop() {
+		return false
+	}
+	x.sockets = nil
+	return true
+}
+
+func (x *exchange) close() {
+	for _, s := range x.sockets {
+		s.stop()
 		_ = s.Close()
-	})
+	}
 }
 
 // open returns a TCP connection, with TLS if the protocol uses it.
@@ -122,19 +139,26 @@ func (p *NetProber) open(ctx context.Context, x *exchange, alpn ...string) (net.
 	return conn, nil
 }
 
-// dial connects to the target, if this node allows its address. The exchange owns the connection.
-func (p *NetProber) dial(ctx context.Context, x *exchange, network string) (net.Conn, error) {
-	x.phase = phaseConnect
+// route sets x.via, and returns an error if this node must not connect to the target.
+func (p *NetProber) route(x *exchange) (err error) {
 	if p.opt.Address != nil {
-		var err error
 		if x.via, err = p.opt.Address(&x.target.Check, x.addr); err != nil {
-			return nil, err
+			return err
 		}
 	}
 	if to := cmp.Or(x.via, x.addr); p.opt.Allowed != nil {
 		if err := p.opt.Allowed(to); err != nil {
-			return nil, fmt.Errorf("%s is refused: %w", to, err)
+			return fmt.Errorf("%s is refused: %w", to, err)
 		}
+	}
+	return nil
+}
+
+// dial connects to the target, if this node allows its address. The exchange owns the connection.
+func (p *NetProber) dial(ctx context.Context, x *exchange, network string) (net.Conn, error) {
+	x.phase = phaseConnect
+	if err := p.route(x); err != nil {
+		return nil, err
 	}
 	start := time.Now()
 	conn, err := p.opt.Dialer.DialContext(ctx, network, x.hostPort())

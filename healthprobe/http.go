@@ -78,19 +78,34 @@ type malformed struct{ err error }
 
 func (m malformed) Error() string { return m.err.Error() }
 
-// probeHTTP sends one request on a new connection. It neither follows redirects nor decompresses. The
-// probe fails if a header is malformed, or if the body is cut short or hangs, unless Check.StatusOnly is
-// set.
+// probeHTTP sends one request, on a new connection except as reuse.go describes. It neither follows redirects nor
+// decompresses. The probe fails if a header is malformed, or if the body is cut short or hangs, unless
+// Check.StatusOnly is set.
 func (p *NetProber) probeHTTP(ctx context.Context, x *exchange) error {
+	if p.probeKept(ctx, x) {
+		return nil
+	}
 	conn, err := p.open(ctx, x, "http/1.1")
 	if err != nil {
 		return err
 	}
-	if err := p.roundTrip(x, conn); err != nil {
+	if err := p.exchangeHTTP(x, conn); err != nil {
 		return err
 	}
-	if secure, ok := conn.(*tls.Conn); ok && x.target.HostGroup != "" && !x.clockDisputed {
+	switch secure, ok := conn.(*tls.Conn); {
+	case !ok || x.clockDisputed:
+	case x.target.HostGroup != "":
 		x.certificateVersion = tlsclient.CertificateVersion(x.response.Header, new(secure.ConnectionState()))
+	case x.reason == ReasonOK && x.shared != nil:
+		p.kept.add(x, secure)
+	}
+	return nil
+}
+
+// exchangeHTTP runs the check on a connection, and sets the outcome unless it returns an error.
+func (p *NetProber) exchangeHTTP(x *exchange, conn net.Conn) error {
+	if err := p.roundTrip(x, conn); err != nil {
+		return err
 	}
 	if !x.judgeGateway() {
 		x.reason, x.detail = x.judgeResponse()
@@ -129,7 +144,7 @@ func (p *NetProber) newRequest(x *exchange) (*http.Request, error) {
 		return nil, malformed{err}
 	}
 	req := &http.Request{
-		Method: http.MethodGet, URL: u, Host: x.target.hostHeader(), Close: true,
+		Method: http.MethodGet, URL: u, Host: x.target.hostHeader(), Close: x.shared == nil,
 		Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1,
 		Header: http.Header{"User-Agent": {p.opt.Agent}, "Accept": {"*/*"}},
 	}
@@ -203,13 +218,13 @@ func brokenAnswer(err error) error {
 // A longer body counts as complete.
 func (x *exchange) readBody(limited *io.LimitedReader) (err error) {
 	limited.N = maxFramedBody
-	body := io.LimitReader(x.response.Body, MaxBody)
+	body := &io.LimitedReader{R: x.response.Body, N: MaxBody}
 	if x.full || x.target.Check.Body.isSet() {
 		x.body, err = io.ReadAll(body)
 	} else {
 		_, err = io.Copy(io.Discard, body)
 	}
-	if err == nil || limited.N <= 0 {
+	if x.complete = err == nil && body.N > 0; err == nil || limited.N <= 0 {
 		return nil
 	}
 	return brokenAnswer(err)

@@ -62,10 +62,10 @@ func New(o Options) (*Monitor, error) {
 	m := &Monitor{
 		opt: o, metrics: newMetrics(),
 		references: references{prober: o.ReferenceProber, required: o.RequireReference},
-		workers:    workerPool{jobs: make(chan func()), quit: make(chan struct{})},
 		watches:    watchSet{byID: map[TargetID]*watch{}, passed: map[serverKey]time.Time{}},
 		notifier:   notifier{log: o.Logger, changed: make(chan struct{}, 1)},
 	}
+	m.workers = workerPool{jobs: make(chan func()), quit: make(chan struct{}), monitor: &m.mu}
 	m.congestion = congestion{
 		mu: &m.mu, slots: make(chan struct{}, o.Concurrency),
 		backlogs: map[netip.AddrPort]*backlog{},
@@ -342,7 +342,7 @@ func (m *Monitor) beats() {
 	for range backoff.Ticks(m.workers.quit, beatEvery) {
 		m.mu.Lock()
 		now := time.Now()
-		m.congestion.tick(now, now.Sub(previous)-beatEvery, m.slow)
+		m.congestion.tick(now, now.Sub(previous)-beatEvery, m.slow || m.Delay() > 2*beatEvery)
 		m.beat(now)
 		m.mu.Unlock()
 		previous = now

@@ -365,7 +365,7 @@ func TestOptionsAreChecked(t *testing.T) {
 // TestPace: a report after a quiet time goes at once, also right behind another;
 // a storm has one per notifyEvery on the average.
 func TestPace(t *testing.T) {
-	var p pace
+	p := pace{every: notifyEvery}
 	now := time.Unix(1000, 0)
 	for i, want := range []time.Duration{0, 2 * notifyEvery, 0, 2 * notifyEvery} {
 		got := p.pause(now)

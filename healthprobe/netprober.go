@@ -56,7 +56,8 @@ type ProberOptions struct {
 // probed concurrently within one timeout, and the target is up if any of them is. The first
 // success ends the probe, unless the target has EachAddress.
 type NetProber struct {
-	opt ProberOptions
+	opt  ProberOptions
+	kept keptConns
 }
 
 // NewNetProber returns a prober; it starts nothing.

@@ -40,7 +40,8 @@ func (m *Monitor) reportChanges() {
 			return
 		case <-m.notifier.changed:
 		}
-		m.report(&seen)
+		targets := m.report(&seen)
+		pace.every = max(notifyEvery, time.Duration(targets)*notifyPerTarget)
 		if !backoff.Sleep(m.workers.quit, pace.pause(time.Now())) {
 			return
 		}
@@ -48,10 +49,11 @@ func (m *Monitor) reportChanges() {
 }
 
 // pace rate-limits reports. It allows a burst of notifyBurst, and then waits until the
-// average is back to one per notifyEvery. A single change is reported without delay,
-// while thousands of changes result in two reports per second.
+// average is back to its limit. A single change is reported without delay, while
+// thousands of changes result in at most two reports per second.
 type pace struct {
-	due time.Time // when the reports so far would have gone at one per notifyEvery
+	every time.Duration
+	due   time.Time // when the reports so far would have gone at that rate
 }
 
 // pause returns how long to wait after a report made at now.
@@ -59,8 +61,8 @@ func (p *pace) pause(now time.Time) time.Duration {
 	if p.due.Before(now) {
 		p.due = now
 	}
-	p.due = p.due.Add(notifyEvery)
-	if owed := p.due.Sub(now); owed >= notifyBurst*notifyEvery {
+	p.due = p.due.Add(p.every)
+	if owed := p.due.Sub(now); owed >= notifyBurst*p.every {
 		return owed
 	}
 	return 0
@@ -73,7 +75,7 @@ type reported struct {
 }
 
 // report logs the changes and passes the row to the owner.
-func (m *Monitor) report(seen *reported) {
+func (m *Monitor) report(seen *reported) (targets int) {
 	m.mu.Lock()
 	row, changes := m.row(time.Now()), m.notifier.pending
 	m.notifier.pending = nil
@@ -85,6 +87,7 @@ func (m *Monitor) report(seen *reported) {
 		m.notifier.logChange(c)
 	}
 	m.opt.Notify(row)
+	return len(row.Entries)
 }
 
 func (m *Monitor) logSelf(was, is reported) {

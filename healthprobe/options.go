@@ -22,6 +22,8 @@ const (
 	// changes, notifyBurst how many reports may be sent before it applies.
 	notifyEvery = 500 * time.Millisecond
 	notifyBurst = 2
+	// notifyPerTarget lengthens that time for large sets, because the owner reads all targets after each report.
+	notifyPerTarget = 200 * time.Microsecond
 )
 
 // Options configures a Monitor.

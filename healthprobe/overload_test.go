@@ -344,7 +344,7 @@ func TestLateTimerShowsOverload(t *testing.T) {
 		s := b.congestion.joinBacklog(w, time.Now())
 		for _, delay := range []time.Duration{0, 2 * lateTimer, lateTimer / 2} {
 			pass(time.Minute)
-			w.slot = time.Now().Add(-delay)
+			w.slot, w.fired = time.Now().Add(-delay), time.Now()
 			ctx, cancel := context.WithCancel(context.Background())
 			cancel()
 			w.tracker = b.watches.byID["t0"].tracker

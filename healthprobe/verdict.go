@@ -63,18 +63,23 @@ func (m *Monitor) Abstains() bool {
 }
 
 // EachVerdict is like Verdicts for frequent callers. The verdicts are not all from the same moment,
-// and their Addresses are valid only until yield returns.
-func (m *Monitor) EachVerdict(yield func(Verdict) bool) {
+// and each is valid only until yield returns.
+func (m *Monitor) EachVerdict(yield func(*Verdict) bool) {
+	const batch = 256 // many probes may be waiting for the lock
 	m.mu.Lock()
 	sorted := m.watches.sorted
 	m.mu.Unlock()
-	var v Verdict
-	for _, w := range sorted {
+	buffer := make([]Verdict, min(batch, len(sorted)))
+	for watches := range slices.Chunk(sorted, batch) {
 		m.mu.Lock()
-		v = w.verdict(v.Addresses[:0])
+		for i, w := range watches {
+			buffer[i] = w.verdict(buffer[i].Addresses[:0])
+		}
 		m.mu.Unlock()
-		if !yield(v) {
-			return
+		for i := range watches {
+			if !yield(&buffer[i]) {
+				return
+			}
 		}
 	}
 }

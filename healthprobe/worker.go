@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"meridian/internal/network/arrivals"
@@ -43,37 +41,11 @@ func (m *Monitor) launch(w *watch) {
 	w.working.Lock()
 	defer w.working.Unlock()
 	work := func() { m.work(ctx, w) }
-	w.timer = time.AfterFunc(0, func() { m.workers.dispatch(work) })
-}
-
-// workerPool owns the goroutines of a Monitor.
-type workerPool struct {
-	wg   sync.WaitGroup
-	quit chan struct{} // closed by Shutdown
-	jobs chan func()
-	idle atomic.Int32 // workers that wait for a job
-}
-
-// dispatch passes a job to an idle worker, or else becomes one. Growing the stack of a new goroutine
-// would add a fifth to the cost of a probe.
-func (p *workerPool) dispatch(job func()) {
-	const maxIdle = 32
-	select {
-	case p.jobs <- job:
-		return
-	default:
-	}
-	p.wg.Add(1)
-	defer p.wg.Done()
-	defer p.idle.Add(-1)
-	for job(); p.idle.Add(1) <= maxIdle; job() {
-		select {
-		case job = <-p.jobs:
-			p.idle.Add(-1)
-		case <-p.quit:
-			return
-		}
-	}
+	isGateway := t.Node != "" && t.Service == "" // decides about a whole location
+	w.timer = time.AfterFunc(0, func() {
+		w.fired = time.Now()
+		m.workers.submit(work, isGateway)
+	})
 }
 
 // probeAgain has w probed without waiting for the next slot.
@@ -108,9 +80,9 @@ func (m *Monitor) work(ctx context.Context, w *watch) {
 }
 
 func (m *Monitor) probeOnce(ctx context.Context, w *watch, prompted bool) {
-	if now := time.Now(); now.Sub(w.slot) > lateTimer {
+	if w.fired.Sub(w.slot) > lateTimer {
 		m.mu.Lock()
-		m.congestion.late = now
+		m.congestion.late = arrivals.Latest(m.congestion.late, w.fired)
 		m.mu.Unlock()
 	}
 	if !prompted && m.skipsSlot(w) {

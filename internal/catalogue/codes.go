@@ -51,6 +51,7 @@ const (
 	ReferencesUnusable  = "references_unusable"
 	ProbeUnavailable    = "probe_unavailable"
 	ProberAbstains      = "prober_abstains"
+	ProbesDelayed       = "probes_delayed"
 	ProberBlind         = "prober_blind"
 	Frozen              = "frozen"
 
@@ -186,4 +187,4 @@ const (
 	BeaconCertificateMissing = "beacon_certificate_missing"
 )
 
-const problemCount = 174
+const problemCount = 175

@@ -240,6 +240,10 @@ func problems() [problemCount]Problem {
 				"down](../dns/health.md#references).",
 		},
 		{
+			Code: ProbesDelayed, Severity: Warning, Kind: Health, Scope: OwnNode,
+			Advice: "Failures are detected late. Add CPU, or lengthen the interval of the checks.",
+		},
+		{
 			Code: ProberBlind, Severity: Warning, Kind: Health, Scope: OwnNode,
 			Advice: "All probes of this node are inconclusive. Check its routes, its resolver and its limit on open " +
 				"files.",

@@ -75,7 +75,13 @@ func New(o Options) *Watcher {
 
 // Start begins to follow the probe results.
 func (w *Watcher) Start(g *lifecycle.Group) {
-	g.Every("passed checks", time.Second, w.update)
+	var next time.Time
+	g.Every("passed checks", time.Second, func() {
+		if start := time.Now(); !start.Before(next) {
+			w.update()
+			next = time.Now().Add(lifecycle.Cooldown(time.Since(start)))
+		}
+	})
 	g.Every("passed checks of other nodes", settleTime, func() { w.askPeers(g.Context()) })
 }
 

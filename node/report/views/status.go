@@ -225,6 +225,8 @@ func recoveryNote(v *healthprobe.Verdict) string {
 	return ""
 }
 
+const maxProbeDelay = 10 * time.Second
+
 // proberProblems reports when this node's prober cannot determine the health of
 // targets.
 func (vw *Views) proberProblems(l *snapshot.Live) []api.Problem {
@@ -240,6 +242,10 @@ func (vw *Views) proberProblems(l *snapshot.Live) []api.Problem {
 	verdicts, targets := vw.o.Prober.Unhealthy()
 	if len(verdicts) == targets {
 		out = inconclusiveProblem(verdicts)
+	}
+	if vw.o.Prober.Delay() > maxProbeDelay {
+		out = append(out, api.NewProblem(catalogue.ProbesDelayed, "prober",
+			"probes start more than %v late, because this node lacks the CPU time for %d targets", maxProbeDelay, targets))
 	}
 	return slices.Concat(out, uncheckedProblem(verdicts), vw.referenceProblem(verdicts), liveView{l}.vantageProblems(verdicts))
 }

@@ -134,7 +134,7 @@ func (s *Server) healthChanged(t healthprobe.Transition) {
 func (s *Server) FollowProbes() {
 	results, failed := make(map[string]backend.Probe, s.probeCount.Load()), s.failed.Load()
 	for v := range s.probes.EachVerdict {
-		one := backend.Probe{Failing: v.Health == routing.Down, FailingAddresses: failingAddresses(&v)}
+		one := backend.Probe{Failing: v.Health == routing.Down, FailingAddresses: failingAddresses(v)}
 		if one.Pending = v.Last.At.IsZero(); v.Last.OK() {
 			one.At, one.Took = v.Last.At, v.Last.Phases.Total-v.Last.Phases.Resolve
 			if _, known := s.reached.Load(v.Target); !known {
