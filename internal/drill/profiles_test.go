@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -38,6 +39,10 @@ func TestProfileThatStayed(t *testing.T) {
 		}
 		if r.Verdict != NotMet || !slices.Equal(r.Stayed(), []string{"pay"}) || len(r.Profiles) != listed {
 			t.Errorf("got %s, with %q of %d profiles staying, want not met, with pay of %d", r.Verdict, r.Stayed(), len(r.Profiles), listed)
+		}
+		saysLimit := slices.ContainsFunc(r.Notes, func(note string) bool { return strings.Contains(note, "at most 2000 profiles") })
+		if saysLimit != (profiles > maxProfiles) {
+			t.Errorf("%d profiles: got the notes %q", profiles, r.Notes)
 		}
 		html, _ := r.document().html()
 		if !bytes.Contains(r.document().markdown(), []byte("| pay | stayed |")) || !bytes.Contains(html, []byte("1 profile stayed")) {

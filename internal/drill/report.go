@@ -107,6 +107,9 @@ const (
 // NewReport computes a report. It is a pure function of the timeline.
 func NewReport(t *Timeline) *Report {
 	r := &Report{Spec: t.Spec, Missing: t.Missing, Profiles: t.profiles()}
+	if len(r.Profiles) == maxProfiles {
+		r.Notes = []string{fmt.Sprintf("Results are recorded for at most %d profiles, the worst first.", maxProfiles)}
+	}
 	spans := t.spans()
 	r.moments(t)
 	r.Outcome = t.outcome()
