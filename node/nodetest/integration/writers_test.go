@@ -251,6 +251,30 @@ func TestFirstDocumentAfterALongHistory(t *testing.T) {
 	}
 }
 
+func TestTeamUndoesOnlyItsOwnChanges(t *testing.T) {
+	t.Parallel()
+	values := objectValues{"profile/pay1": 1, "profile/shop1": 1}
+	r := &writersRun{T: t, dir: newNodeDir(t, values.document(""))}
+	r.node = r.dir.start(t, nil)
+	team := operatorTerms()
+	team.Profiles = []string{"pay1"}
+	editAndUndo := func(edited objectValues) error {
+		version := r.history()[0].Version
+		edit := api.Bundle{Document: edited.document(""), Version: &version}
+		must[api.Change](t)(r.plans().Editor.PutPlan(t.Context(), edit, "", operatorTerms()))
+		_, err := r.plans().Editor.UndoChange(t.Context(), "plan-"+r.history()[0].Version.Text, team)
+		return err
+	}
+	if err := editAndUndo(objectValues{"profile/pay1": 2, "profile/shop1": 1}); err != nil || r.active().differences(values) != nil {
+		t.Errorf("its own change: got %v and %v, want %v", err, r.active(), values)
+	}
+	for _, edited := range []objectValues{{"profile/pay1": 3, "profile/shop1": 3}, {"profile/pay1": 3, "profile/shop1": 4}} {
+		if err := editAndUndo(edited); err == nil || r.active().differences(edited) != nil {
+			t.Errorf("a change to another team's profile: got %v and %v, want a refusal and %v", err, r.active(), edited)
+		}
+	}
+}
+
 func TestTeamFileAfterOthersChanges(t *testing.T) {
 	t.Parallel()
 	r := &writersRun{T: t, dir: newNodeDir(t, objectValues{}.document(""))}
