@@ -13,6 +13,7 @@ type Backend struct {
 	Settings      List[Setting]      `json:"settings" nullable:"false" doc:"Effective values and overrides of backendStatus and breaker"`
 	Pools         List[PoolMember]   `json:"pools" nullable:"false" doc:"Pools that contain the backend"`
 	Nodes         List[BackendState] `json:"nodes" nullable:"false" doc:"State at each gateway, sorted by location and name. For an unreachable gateway, this is its last report"`
+	Silent        List[string]       `json:"silent,omitempty" nullable:"false" doc:"Gateways that did not respond. Their entries in nodes are old or missing"`
 }
 
 // PoolMember is a backend's membership in a pool.

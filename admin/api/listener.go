@@ -15,6 +15,7 @@ type Listener struct {
 	IdleSeconds  float64             `json:"idleSeconds" doc:"Idle timeout"`
 	DrainSeconds float64             `json:"drainSeconds" doc:"Time for which open connections continue after their location is disabled"`
 	Nodes        List[ListenerState] `json:"nodes" nullable:"false" doc:"State at each gateway, sorted by location and name. For an unreachable gateway, this is its last report"`
+	Silent       List[string]        `json:"silent,omitempty" nullable:"false" doc:"Gateways that did not respond. Their entries in nodes are old or missing"`
 }
 
 // ListenerRoute routes the clients that request certain server names.

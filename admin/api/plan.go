@@ -139,7 +139,8 @@ type PlanEntry struct {
 	Serving bool        `json:"serving" doc:"Whether the plan is active on this node"`
 	Bytes   int         `json:"bytes" doc:"Size of the service document and its files"`
 
-	Objects []string `json:"objects,omitempty" doc:"The first 100 objects that the plan changed" example:"backend/pay-eu"`
+	Objects     []string `json:"objects,omitempty" doc:"The first 100 objects that the plan changed" example:"backend/pay-eu"`
+	MoreObjects bool     `json:"moreObjects,omitempty" doc:"Whether the plan changed more objects than are listed"`
 
 	Parent     *PlanVersion `json:"parent,omitempty" doc:"The plan that this one replaced; absent for the first plan and for plans written by earlier releases"`
 	Superseded bool         `json:"superseded,omitempty" doc:"Whether the plan was accepted and then dropped, because a promoted node continued from an earlier plan"`

@@ -57,6 +57,14 @@ func writeBackends(w io.Writer, all *api.Backends) {
 	for i := range all.Backends {
 		writeLocationState(w, &all.Backends[i])
 	}
+	writeSilentGateways(w, all.Backends[0].Silent)
+}
+
+func writeSilentGateways(w io.Writer, names []string) {
+	if len(names) > 0 {
+		fmt.Fprintln(w)
+		output.Line(w, "no response from %s, so the states there are old or missing", strings.Join(names, ", "))
+	}
 }
 
 // writeLocationState explains why a backend is avoided or lost. It writes nothing for
@@ -149,6 +157,7 @@ func writeBackend(w io.Writer, b *api.Backend) {
 	for i := range b.Nodes {
 		writeBackendState(w, &b.Nodes[i])
 	}
+	writeSilentGateways(w, b.Silent)
 }
 
 func writeBackendState(w io.Writer, n *api.BackendState) {

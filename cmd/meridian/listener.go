@@ -42,6 +42,7 @@ func writeListeners(w io.Writer, all *api.Listeners) {
 		}
 	}
 	output.Rows(w, []any{"LISTENER", "PORT", "BACKEND", "LOCATION", "NODE", "STATE", "OPEN", "ENDED", "REFUSED"}, lines)
+	writeSilentGateways(w, all.Listeners[0].Silent)
 }
 
 // listenerTarget returns the listener's backend, or its number of routes.
@@ -90,6 +91,7 @@ func writeListener(w io.Writer, l *api.Listener) {
 		writeCounters(w, "ended", n.Outcomes)
 		writeCounters(w, "refused or cut off", n.Reasons)
 	}
+	writeSilentGateways(w, l.Silent)
 }
 
 // writeCounters writes named counters on one line, or nothing if there are none.

@@ -144,7 +144,14 @@ func writePlans(w io.Writer, all *api.PlanHistory) {
 		if p.Parent != nil {
 			parent = fmt.Sprintf("%d.%d", p.Parent.Term, p.Parent.Seq)
 		}
-		return []any{p.Version.Text, formatTime(&p.At), p.Writer, p.By, p.Serving, parent, p.Reason, strings.Join(p.Objects, " ")}
+		const shown = 5
+		changed := strings.Join(p.Objects[:min(len(p.Objects), shown)], " ")
+		if more := len(p.Objects) - shown; p.MoreObjects {
+			changed += fmt.Sprintf(" and over %d more", more)
+		} else if more > 0 {
+			changed += fmt.Sprintf(" and %d more", more)
+		}
+		return []any{p.Version.Text, formatTime(&p.At), p.Writer, p.By, p.Serving, parent, p.Reason, changed}
 	})
 	for i := range all.Plans {
 		switch p := &all.Plans[i]; {

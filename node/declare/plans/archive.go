@@ -68,7 +68,7 @@ func showEntry(p planstore.Entry) api.PlanEntry {
 	const maxObjects = 100
 	e := api.PlanEntry{
 		Version: planhead.ShowVersion(p.Version()), At: p.At, By: p.By, Reason: p.Reason, Writer: p.Writer, Bytes: p.Bytes,
-		Superseded: p.Superseded, Objects: p.Objects[:min(len(p.Objects), maxObjects)],
+		Superseded: p.Superseded, Objects: p.Objects[:min(len(p.Objects), maxObjects)], MoreObjects: len(p.Objects) > maxObjects,
 	}
 	if p.Parent.Hash != "" {
 		e.Parent = new(planhead.ShowVersion(p.Parent))

@@ -27,7 +27,7 @@ func (in *Inspector) Backends(ctx context.Context) ([]api.Backend, error) {
 	if err != nil {
 		return nil, err
 	}
-	seen, pools := in.backends.all(ctx), poolsByMember(l)
+	seen, pools := in.backends.collect(ctx, "", len(l.Service.Backends)), poolsByMember(l)
 	var out []api.Backend
 	for i := range l.Service.Backends {
 		out = append(out, in.showBackend(l, &l.Service.Backends[i], pools, seen))
@@ -43,7 +43,8 @@ func (in *Inspector) Backend(ctx context.Context, name string) (api.Backend, err
 	}
 	for i := range l.Service.Backends {
 		if b := &l.Service.Backends[i]; strings.EqualFold(b.Name, name) {
-			return in.showBackend(l, b, poolsByMember(l), in.backends.all(ctx)), nil
+			seen := in.backends.collect(ctx, strings.ToLower(b.Name), len(l.Service.Backends))
+			return in.showBackend(l, b, poolsByMember(l), seen), nil
 		}
 	}
 	err = api.Errorf(api.NotFound, "backend %q is not in the plan; run `meridian backend list` to see the known backends", name)
@@ -63,7 +64,7 @@ func poolsByMember(l *snapshot.Live) map[string][]api.PoolMember {
 }
 
 func (in *Inspector) showBackend(
-	l *snapshot.Live, b *backend.Backend, pools map[string][]api.PoolMember, seen []map[string]api.BackendState,
+	l *snapshot.Live, b *backend.Backend, pools map[string][]api.PoolMember, seen surveyResult[api.BackendState],
 ) api.Backend {
 	object := intent.BackendObject(strings.ToLower(b.Name))
 	out := api.Backend{
@@ -72,11 +73,8 @@ func (in *Inspector) showBackend(
 		Disabled:      l.Outcome.At(intent.Target{Object: object, Property: intent.BackendStatus}).Text == snapshot.Disabled,
 		LocationState: l.Assess(routing.LocationName(b.Region)).Withholding(),
 		Pools:         pools[strings.ToLower(b.Name)],
-	}
-	for _, s := range seen {
-		if state, known := s[strings.ToLower(b.Name)]; known {
-			out.Nodes = append(out.Nodes, state)
-		}
+		Nodes:         seen.of(strings.ToLower(b.Name)),
+		Silent:        seen.silent,
 	}
 	slices.SortFunc(out.Nodes, func(a, b api.BackendState) int {
 		return strings.Compare(a.Location+"/"+a.Node, b.Location+"/"+b.Node)

@@ -21,7 +21,7 @@ func (in *Inspector) Listeners(ctx context.Context) ([]api.Listener, error) {
 	if err != nil || len(l.Service.Listeners) == 0 {
 		return nil, err
 	}
-	seen := in.listeners.all(ctx)
+	seen := in.listeners.collect(ctx, "", len(l.Service.Listeners))
 	var out []api.Listener
 	for i := range l.Service.Listeners {
 		out = append(out, showListener(&l.Service.Listeners[i], seen))
@@ -39,21 +39,16 @@ func (in *Inspector) Listener(ctx context.Context, name string) (api.Listener, e
 	if at < 0 {
 		return api.Listener{}, api.Errorf(api.NotFound, "listener %q is not in the plan; run `meridian listener list` to see the known listeners", name)
 	}
-	return showListener(&l.Service.Listeners[at], in.listeners.all(ctx)), nil
+	return showListener(&l.Service.Listeners[at], in.listeners.collect(ctx, "", len(l.Service.Listeners))), nil
 }
 
-func showListener(l *configs.Listener, seen []map[string]api.ListenerState) api.Listener {
+func showListener(l *configs.Listener, seen surveyResult[api.ListenerState]) api.Listener {
 	out := api.Listener{
 		Name: l.Name, Protocol: l.Protocol, Port: int(l.Port), TLS: l.TLS, ALPN: l.ALPN, Backend: l.Backend,
-		IdleSeconds: l.Idle.Seconds(), DrainSeconds: l.Drain.Seconds(),
+		IdleSeconds: l.Idle.Seconds(), DrainSeconds: l.Drain.Seconds(), Nodes: seen.of(l.Name), Silent: seen.silent,
 	}
 	for _, r := range l.Routes {
 		out.Routes = append(out.Routes, api.ListenerRoute{ServerNames: r.ServerNames, Backend: r.Backend, ALPN: r.ALPN})
-	}
-	for _, s := range seen {
-		if state, known := s[l.Name]; known {
-			out.Nodes = append(out.Nodes, state)
-		}
 	}
 	slices.SortFunc(out.Nodes, func(a, b api.ListenerState) int {
 		return cmp.Or(strings.Compare(a.Location, b.Location), strings.Compare(a.Node, b.Node))
