@@ -68,7 +68,7 @@ func (x *exchange) addAdditional(r *Result) {
 	}
 	decisive, name := x, "main check"
 	for i, other := range x.additional {
-		r.Answered = r.Answered || other.answered || other.reason.Answered()
+		r.Answered = r.Answered || other.gotPacket()
 		r.Unavailable = cmp.Or(r.Unavailable, other.unavailable)
 		if other.unavailable == "" && other.precedence() > decisive.precedence() {
 			decisive, name = other, fmt.Sprintf("additionalChecks[%d]", i)

@@ -24,13 +24,14 @@ type exchange struct {
 	via    netip.Addr // if valid, the connection is made to this address instead
 	full   bool       // read a body even if the status is bad, and keep it
 
-	shared   *keptCheck // nil unless its connections are shared; see reuse.go
+	kept     *keptCheck // nil unless its connections are shared; see reuse.go
 	complete bool       // the whole response has been read
 
 	phase    phase
 	phases   Phases
 	sockets  []ownedSocket
 	answered bool // the target has sent a packet
+	silent   bool // it has not, although the reason suggests that, because the connection was already open
 	request  []byte
 	tls      *tls.ConnectionState
 	response *http.Response
@@ -110,7 +111,7 @@ func (x *exchange) own(ctx context.Context, s socket) {
 	x.sockets = append(x.sockets, ownedSocket{s, stop})
 }
 
-// disown leaves the only socket of x open, and reports whether it could, because it has not been interrupted.
+// disown leaves the only socket of x open. It returns false if the socket has been interrupted.
 func (x *exchange) disown() bool {
 	if !x.sockets[0].stop() {
 		return false
@@ -203,7 +204,7 @@ func (p *NetProber) hasRoute(ctx context.Context, x *exchange) bool {
 func (x *exchange) result() Result {
 	r := Result{
 		Phases: x.phases, Addr: x.addr, Reason: x.reason, Detail: x.detail,
-		Answered: x.answered || x.reason.Answered(), Unavailable: x.unavailable,
+		Answered: x.gotPacket(), Unavailable: x.unavailable,
 	}
 	if x.response != nil {
 		r.Status, r.Leaving, r.unhealthy = x.response.StatusCode, x.says("leaving"), x.unhealthyServices()
@@ -218,7 +219,9 @@ func (x *exchange) result() Result {
 	return r
 }
 
+func (x *exchange) gotPacket() bool { return x.answered || x.reason.Answered() && !x.silent }
+
 // reachedPort reports whether a TCP or UDP port of the target has responded.
 func (x *exchange) reachedPort() bool {
-	return x.target.Check.Protocol.Takes(SettingPort) && (x.answered || x.reason.Answered())
+	return x.target.Check.Protocol.Takes(SettingPort) && x.gotPacket()
 }

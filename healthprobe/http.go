@@ -96,7 +96,7 @@ func (p *NetProber) probeHTTP(ctx context.Context, x *exchange) error {
 	case !ok || x.clockDisputed:
 	case x.target.HostGroup != "":
 		x.certificateVersion = tlsclient.CertificateVersion(x.response.Header, new(secure.ConnectionState()))
-	case x.reason == ReasonOK && x.shared != nil:
+	case x.reason == ReasonOK && x.kept != nil:
 		p.kept.add(x, secure)
 	}
 	return nil
@@ -144,7 +144,7 @@ func (p *NetProber) newRequest(x *exchange) (*http.Request, error) {
 		return nil, malformed{err}
 	}
 	req := &http.Request{
-		Method: http.MethodGet, URL: u, Host: x.target.hostHeader(), Close: x.shared == nil,
+		Method: http.MethodGet, URL: u, Host: x.target.hostHeader(), Close: x.kept == nil,
 		Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1,
 		Header: http.Header{"User-Agent": {p.opt.Agent}, "Accept": {"*/*"}},
 	}
@@ -224,7 +224,8 @@ func (x *exchange) readBody(limited *io.LimitedReader) (err error) {
 	} else {
 		_, err = io.Copy(io.Discard, body)
 	}
-	if x.complete = err == nil && body.N > 0; err == nil || limited.N <= 0 {
+	x.complete = err == nil && body.N > 0
+	if err == nil || limited.N <= 0 {
 		return nil
 	}
 	return brokenAnswer(err)

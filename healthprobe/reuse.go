@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"maps"
+	"net/http"
 	"slices"
 	"sync"
 	"time"
@@ -14,11 +15,12 @@ import (
 
 // If many services each have their own HTTPS check of a gateway, nearly all of the cost is in the handshakes. So
 // these checks share connections, as browsers do. A gateway responds with 421 if a host needs another certificate,
-// so any failure but a timeout is repeated on a new connection. Each check still gets its own handshake within
-// recheckHost, and until it passes again after a failure.
+// and proxies refuse such a request in other ways, so a probe that fails quickly is retried on a new connection.
+// A check that has failed uses new connections until it passes. Every check gets one within recheckHost.
 
 const (
 	manyChecks   = 32          // checks of one gateway, above which they share connections
+	maxKept      = 64          // idle connections to one gateway
 	keptLifetime = time.Second // so that a gateway which accepts no connections is still noticed
 )
 
@@ -55,16 +57,28 @@ type keptCheck struct {
 
 type keptConn struct {
 	*tls.Conn
-	state   *tls.ConnectionState
-	expired bool // guarded by keptConns.mu
+	state     *tls.ConnectionState
+	isDefault bool // the gateway presents this certificate for names that it has none for
+	expired   bool // guarded by keptConns.mu
 }
 
-// mayShareConn excludes the gateways' own checks, and those that share whole probes.
+// suits reports whether the gateway would probably present the same certificate on a new connection.
+func (conn *keptConn) suits(c *keptCheck, t *Target) bool {
+	leaf := conn.state.PeerCertificates[0]
+	if c.leaf != nil {
+		return leaf.Equal(c.leaf)
+	}
+	return conn.isDefault || leaf.VerifyHostname(t.serverName()) == nil
+}
+
+// isSeparateCheck reports whether t is a service's check of a gateway that shares no probes with other targets.
+func (t *Target) isSeparateCheck() bool {
+	return t.Check.Gateway && t.Node == "" && t.Shared == "" && t.HostGroup == ""
+}
+
 func (x *exchange) mayShareConn() bool {
 	t := &x.target
-	isOwnCheck := t.Node == "" && t.Shared == "" && t.HostGroup == ""
-	isPlain := !t.Check.StatusOnly && t.Certificate == nil && !x.full
-	return isOwnCheck && isPlain && t.Check.Gateway && t.Check.Protocol == HTTPS
+	return t.isSeparateCheck() && t.Check.Protocol == HTTPS && !t.Check.StatusOnly && t.Certificate == nil && !x.full
 }
 
 // probeKept probes on the connection of another check, and reports whether that has decided the outcome.
@@ -76,22 +90,28 @@ func (p *NetProber) probeKept(ctx context.Context, x *exchange) (decided bool) {
 	if conn == nil {
 		return false
 	}
-	try := &exchange{target: x.target, addr: x.addr, via: x.via, secrets: x.secrets, shared: x.shared, answered: true}
+	start := time.Now()
+	try := &exchange{target: x.target, addr: x.addr, via: x.via, secrets: x.secrets, kept: x.kept}
 	try.own(ctx, conn.NetConn())
 	defer try.close()
 	if err := p.exchangeHTTP(try, conn); err != nil {
 		p.fail(ctx, try, err)
 	}
+	misdirected := try.response != nil && try.response.StatusCode == http.StatusMisdirectedRequest
+	if misdirected { // even if the check accepts that status
+		try.reason = ReasonStatus
+	}
 	p.kept.put(try, conn)
-	if r := try.result(); !r.OK() && r.mayDependOnHost() {
+	if misdirected || try.reason != ReasonOK && ctx.Err() == nil && time.Since(start) < x.target.Check.Timeout/4 {
 		return false
 	}
-	x.phases, x.response, x.body, x.tls, x.answered = try.phases, try.response, try.body, conn.state, true
-	x.reason, x.detail, x.signature = try.reason, try.detail, try.signature
+	x.phases, x.response, x.body, x.signature = try.phases, try.response, try.body, try.signature
+	x.reason, x.detail, x.tls = try.reason, try.detail, conn.state
+	x.answered, x.silent = try.response != nil, try.reason == ReasonTimeoutHeaders
 	return true
 }
 
-// take returns an idle connection for x, or nil. It sets x.shared if the gateway has many checks.
+// take returns an idle connection for x, or nil. It sets x.kept if the gateway has many checks.
 func (k *keptConns) take(x *exchange) *keptConn {
 	now, t := time.Now(), &x.target
 	k.mu.Lock()
@@ -102,11 +122,9 @@ func (k *keptConns) take(x *exchange) *keptConn {
 		c.until = time.Time{}
 		return nil
 	}
-	x.shared = c
+	x.kept = c
 	for i, conn := range slices.Backward(g.idle) {
-		leaf := conn.state.PeerCertificates[0]
-		isFirst := c.leaf == nil && (t.Check.Verify != VerifyFull || leaf.VerifyHostname(t.serverName()) == nil)
-		if now.Before(c.until) && (isFirst || leaf.Equal(c.leaf)) {
+		if now.Before(c.until) && conn.suits(c, t) {
 			g.idle = slices.Delete(g.idle, i, i+1)
 			return conn
 		}
@@ -128,36 +146,44 @@ func (k *keptConns) find(x *exchange, now time.Time) *keptCheck {
 		})
 	}
 	t := &x.target
-	key, check := gatewayKey{x.hostPort(), t.Roots, t.Check.Verify, t.Check.AllowLegacy}, checkKey{t.ID, t.Check.Host, t.serverName()}
+	key := gatewayKey{x.hostPort(), t.Roots, t.Check.Verify, t.Check.AllowLegacy}
+	check := checkKey{t.ID, t.Check.Host, t.serverName()}
 	if k.gateways[key] == nil {
 		k.gateways[key] = &keptGateway{checks: map[checkKey]*keptCheck{}}
 	}
 	g := k.gateways[key]
 	if g.checks[check] == nil { // the handshakes of new checks are spread evenly
-		g.checks[check] = &keptCheck{gateway: g, until: now.Add(time.Duration(routing.Mix(TargetHash(t.ID)) % uint64(recheckHost)))}
+		g.checks[check] = &keptCheck{gateway: g, until: now.Add(t.ID.spreadOver(recheckHost))}
 	}
 	g.checks[check].probed = now
 	return g.checks[check]
+}
+
+func (id TargetID) spreadOver(d time.Duration) time.Duration {
+	return time.Duration(routing.Mix(TargetHash(id)) % uint64(d))
 }
 
 // put keeps the connection of a finished exchange if it can be used again.
 func (k *keptConns) put(x *exchange, conn *keptConn) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if g := x.shared.gateway; x.reason != ReasonOK {
-		x.shared.until = time.Time{}
-	} else if x.complete && !x.response.Close && !conn.expired && x.disown() {
+	if g := x.kept.gateway; x.reason != ReasonOK {
+		x.kept.until = time.Time{}
+	} else if x.complete && !x.response.Close && !conn.expired && len(g.idle) < maxKept && x.disown() {
 		g.idle = append(g.idle, conn)
 	}
 }
 
 // add records that a check has passed on a new connection, and offers that to other checks.
 func (k *keptConns) add(x *exchange, secure *tls.Conn) {
-	c, conn := x.shared, &keptConn{Conn: secure, state: x.tls}
-	spread := time.Duration(routing.Mix(TargetHash(x.target.ID)) % uint64(recheckHost/2))
+	c, leaf := x.kept, x.tls.PeerCertificates[0]
 	k.mu.Lock()
-	c.leaf, c.until = x.tls.PeerCertificates[0], time.Now().Add(recheckHost-spread)
+	c.leaf, c.until = leaf, time.Now().Add(recheckHost-x.target.ID.spreadOver(recheckHost/2))
 	k.mu.Unlock()
+	if x.tls.ServerName == "" { // a gateway accepts every host on such a connection
+		return
+	}
+	conn := &keptConn{Conn: secure, state: x.tls, isDefault: leaf.VerifyHostname(x.tls.ServerName) != nil}
 	k.put(x, conn)
 	time.AfterFunc(keptLifetime, func() {
 		k.mu.Lock()

@@ -22,12 +22,17 @@ import (
 
 const busyHosts = 100
 
+// noPacket stands for the failures that do not show whether this node's network works.
+const noPacket Reason = "no packet"
+
 // busyGateway serves the checks of many hosts, which have one wildcard certificate at first.
 type busyGateway struct {
 	*testing.T
 	ca       *certtest.Cert
 	listener net.Listener
+	network  *simnet.Network
 	client   *simnet.Host
+	verify   Verify
 	prober   *NetProber
 
 	mu         sync.Mutex
@@ -48,7 +53,7 @@ func newBusyGateway(t *testing.T) *busyGateway {
 		t.Fatal(err)
 	}
 	g := &busyGateway{
-		T: t, ca: certtest.NewCA(t, "ca"), listener: listener, client: network.Host("10.0.0.2"),
+		T: t, ca: certtest.NewCA(t, "ca"), listener: listener, network: network, client: network.Host("10.0.0.2"),
 		certs: map[string]*tls.Certificate{}, respond: func(http.ResponseWriter, *http.Request) bool { return false },
 	}
 	g.present("", "*.example.com")
@@ -107,10 +112,14 @@ func (g *busyGateway) round(want map[int]Reason) int {
 	for i := range busyHosts {
 		host := fmt.Sprintf("s%d.example.com", i)
 		check := Check{Protocol: HTTPS, Port: 443, Path: "/", Host: host, Gateway: true, Timeout: time.Second / 2}
+		check.Verify, check.Ranges = g.verify, []StatusRange{{200, 299}, {421, 421}}
 		start := time.Now()
 		r := g.prober.Probe(g.Context(), Target{ID: TargetID(host), Addr: netip.MustParseAddr("10.0.0.1"), Check: check})
 		if !r.OK() {
 			failed[i] = r.Reason
+		}
+		if r.unanswered() {
+			failed[i] = noPacket
 		}
 		if took := time.Since(start); took > check.Timeout || r.OK() && r.certificates[0].VerifyHostname(host) != nil {
 			g.Errorf("%s: got %+v after %v", host, r, took)
@@ -163,8 +172,25 @@ func TestChecksShareConnections(t *testing.T) {
 			g.intercept(forHost(func(w http.ResponseWriter, _ *http.Request) { http.Error(w, "down", http.StatusBadGateway) }))
 			return map[int]Reason{50: ReasonStatus}
 		},
+		"a service that fails slowly": func(g *busyGateway) map[int]Reason {
+			g.intercept(forHost(func(w http.ResponseWriter, _ *http.Request) {
+				time.Sleep(300 * time.Millisecond)
+				w.WriteHeader(http.StatusBadGateway)
+			}))
+			return map[int]Reason{50: ReasonStatus}
+		},
+		"dropped packets": func(g *busyGateway) map[int]Reason {
+			g.intercept(forHost(func(http.ResponseWriter, *http.Request) {
+				g.network.Split([]string{"10.0.0.1"}, []string{"10.0.0.2"})
+			}))
+			want := allHosts(noPacket)
+			maps.DeleteFunc(want, func(i int, _ Reason) bool { return i < 50 })
+			g.round(want)
+			return allHosts(noPacket)
+		},
 		"a hanging service": func(g *busyGateway) map[int]Reason {
 			g.intercept(forHost(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }))
+			g.round(map[int]Reason{50: noPacket})
 			return map[int]Reason{50: ReasonTimeoutHeaders}
 		},
 		"a body that is not read to its end": func(g *busyGateway) map[int]Reason {
@@ -197,6 +223,21 @@ func TestChecksShareConnections(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestNewCheckOfHostWithoutCertificate(t *testing.T) {
+	clocktest.Bubble(t, func(t *testing.T) {
+		g := newBusyGateway(t)
+		g.verify = VerifyNone
+		for i := range busyHosts {
+			g.present(fmt.Sprintf("s%d.example.com", i), fmt.Sprintf("s%d.example.com", i))
+		}
+		g.mu.Lock()
+		g.certs[""], g.certs["s50.example.com"] = nil, nil
+		g.mu.Unlock()
+		g.intercept(func(http.ResponseWriter, *http.Request) bool { return true })
+		g.round(map[int]Reason{50: ReasonTLSAlert})
+	})
 }
 
 // TestEachCheckGetsItsOwnHandshake uses a proxy that has its own certificates, and never responds with 421.

@@ -25,7 +25,9 @@ const (
 // down every garbage collection.
 func (m *Monitor) launch(w *watch) {
 	now, t := time.Now(), &w.target
-	w.plan = newSchedule(m.opt.Node, cmp.Or(t.Shared, t.ID), t.Check.Interval, t.Check.Gateway, now)
+	// Many separate checks can share connections only if they run one after another.
+	batched := t.Check.Gateway && (!t.isSeparateCheck() || len(m.watches.listed) <= 8*manyChecks)
+	w.plan = newSchedule(m.opt.Node, cmp.Or(t.Shared, t.ID), t.Check.Interval, batched, now)
 	if !m.firstProbes.admit(t, now) {
 		w.plan.early = time.Time{}
 	} else if w.added {

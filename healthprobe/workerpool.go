@@ -8,16 +8,16 @@ import (
 )
 
 const (
-	freeJobs    = 32 // jobs that may run before further ones are paced
-	pacedBatch  = 8
-	idleWorkers = 32
+	maxUnpacedJobs = 32
+	pacedBatch     = 8 // jobs that are started before other goroutines get their turn
+	maxIdleWorkers = 32
 )
 
 // workerPool owns the goroutines of a Monitor.
 //
 // Go has no priorities. If thousands of probes began together, gossip, queries and the admin API would wait
-// behind all of their handshakes. A fixed limit would not do, because the probes of a lost region only wait. So
-// beyond freeJobs, jobs start in order, and only as fast as the process has CPU time for them.
+// behind all of their handshakes. A fixed limit would not work, because the probes of a lost region only wait.
+// So beyond maxUnpacedJobs, jobs start in order, and only as fast as the process has CPU time for them.
 type workerPool struct {
 	wg   sync.WaitGroup
 	quit chan struct{} // closed by Shutdown
@@ -54,7 +54,7 @@ func (p *workerPool) submit(job func(), urgent bool) {
 	p.wg.Add(1)
 	defer p.wg.Done()
 	p.mu.Lock()
-	if urgent || p.running < freeJobs && len(p.waiting) == 0 {
+	if urgent || p.running < maxUnpacedJobs && len(p.waiting) == 0 {
 		p.running++
 		p.mu.Unlock()
 		if !p.handOver(job) {
@@ -120,7 +120,7 @@ func (p *workerPool) serve(job func()) {
 		job()
 		job = nil
 		p.mu.Lock()
-		if p.running--; p.running < freeJobs {
+		if p.running--; p.running < maxUnpacedJobs {
 			job = p.dequeue()
 		}
 		p.mu.Unlock()
@@ -133,7 +133,7 @@ func (p *workerPool) serve(job func()) {
 // awaitJob returns nil if enough workers are idle, or after Shutdown.
 func (p *workerPool) awaitJob() (job func()) {
 	defer p.idle.Add(-1)
-	if p.idle.Add(1) <= idleWorkers {
+	if p.idle.Add(1) <= maxIdleWorkers {
 		select {
 		case job = <-p.jobs:
 		case <-p.quit:

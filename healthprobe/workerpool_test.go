@@ -12,7 +12,7 @@ import (
 // TestWaitingJobsDoNotDelayOthers starts many jobs that block, as the probes of a lost region do.
 func TestWaitingJobsDoNotDelayOthers(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
-		const jobs = 100 * freeJobs
+		const jobs = 100 * maxUnpacedJobs
 		p := &workerPool{jobs: make(chan func()), quit: make(chan struct{}), monitor: new(sync.Mutex)}
 		var started atomic.Int32
 		for round := range int32(2) {
@@ -27,7 +27,7 @@ func TestWaitingJobsDoNotDelayOthers(t *testing.T) {
 				t.Errorf("round %d: %d jobs have started, want %d", round, started.Load(), (round+1)*jobs)
 			}
 			close(release)
-			if synctest.Wait(); p.running != 0 || p.pacing || p.idle.Load() > idleWorkers {
+			if synctest.Wait(); p.running != 0 || p.pacing || p.idle.Load() > maxIdleWorkers {
 				t.Errorf("round %d: got %d running jobs and %d idle workers", round, p.running, p.idle.Load())
 			}
 		}
@@ -39,7 +39,7 @@ func TestWaitingJobsDoNotDelayOthers(t *testing.T) {
 func TestUrgentJobPassesTheQueue(t *testing.T) {
 	m := &Monitor{}
 	p := &m.workers
-	*p = workerPool{jobs: make(chan func()), quit: make(chan struct{}), monitor: &m.mu, running: freeJobs, pacing: true}
+	*p = workerPool{jobs: make(chan func()), quit: make(chan struct{}), monitor: &m.mu, running: maxUnpacedJobs, pacing: true}
 	close(p.quit)
 	var order []string
 	p.submit(func() { order = append(order, "ordinary") }, false)

@@ -63,7 +63,7 @@ func writeBackends(w io.Writer, all *api.Backends) {
 func writeSilentGateways(w io.Writer, names []string) {
 	if len(names) > 0 {
 		fmt.Fprintln(w)
-		output.Line(w, "no response from %s, so the states there are old or missing", strings.Join(names, ", "))
+		output.Line(w, "these gateways did not respond, so their state is out of date or missing: %s", strings.Join(names, ", "))
 	}
 }
 
