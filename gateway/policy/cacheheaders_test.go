@@ -27,6 +27,9 @@ func naiveKeyHeaders(r *run, h http.Header) (partition []string, personal bool) 
 		case cache.IsCredential(name, received),
 			!cache.IsTracing(name) && (read || sent != nil && !slices.Equal(received, sent)):
 			partition = append(partition, name, strings.Join(received, "\n"), strings.Join(sent, "\n"))
+			if last := len(partition) - 1; partition[last] == partition[last-1] {
+				partition[last] = unchangedHeader
+			}
 			personal = personal || received != nil && cache.IsCredential(name, received)
 		}
 	}

@@ -76,6 +76,9 @@ func (r *run) cacheRequest() (out cache.Request, personal bool) {
 	return out, personal
 }
 
+// unchangedHeader is not a valid header value.
+const unchangedHeader = "\x00"
+
 // keyHeader is a header of the cache key, with its values before and after the policies.
 type keyHeader struct {
 	name           string
@@ -113,7 +116,11 @@ func (r *run) addHeaders(out *cache.Request) (personal bool) {
 	}
 	slices.SortFunc(selected, func(a, b keyHeader) int { return strings.Compare(a.name, b.name) })
 	for _, h := range selected {
-		out.Partition = append(out.Partition, h.name, strings.Join(h.received, "\n"), strings.Join(h.sent, "\n"))
+		received, sent := strings.Join(h.received, "\n"), strings.Join(h.sent, "\n")
+		if sent == received { // cookies are too long to hash twice
+			sent = unchangedHeader
+		}
+		out.Partition = append(out.Partition, h.name, received, sent)
 		personal = personal || h.received != nil && cache.IsCredential(h.name, h.received)
 	}
 	return personal

@@ -12,12 +12,15 @@ import (
 // the side of yes, because that only costs a cache miss.
 // User-Agent is exempt, although its name contains "user".
 func IsCredential(name string, values []string) bool {
+	// A JWT begins with eyJ.
+	hasToken := func(v string) bool { return strings.Contains(v, "eyJ") || strings.Contains(v, "Bearer ") }
+	if isCommon(name) { // saves reading the name
+		return name != "User-Agent" && slices.ContainsFunc(values, hasToken)
+	}
 	lower := appendLower(make([]byte, 0, 64), name)
 	if string(lower) == "user-agent" || string(lower) == "sec-fetch-user" {
 		return false
 	}
-	// A JWT begins with eyJ.
-	hasToken := func(v string) bool { return strings.Contains(v, "eyJ") || strings.Contains(v, "Bearer ") }
 	return hasCredentialWord(lower) || slices.ContainsFunc(values, hasToken)
 }
 
@@ -93,15 +96,21 @@ const unknownHeaders = "*"
 
 // isRoutine reports whether browsers, proxies or tracing add a header regardless of who the user is.
 func isRoutine(name string) bool {
+	return isCommon(name) || strings.HasPrefix(name, "Sec-") || strings.HasPrefix(name, "X-B3-") || IsTracing(name)
+}
+
+// isCommon lists the most frequent routine headers. Only User-Agent may contain a credential word.
+func isCommon(name string) bool {
 	switch name {
 	case "Accept", "Accept-Charset", "Accept-Encoding", "Accept-Language", "Cache-Control", "Connection",
 		"Content-Length", "Dnt", "If-Modified-Since", "If-None-Match", "If-Range", "Origin", "Pragma", "Priority",
 		"Range", "Referer", "Te", "Upgrade-Insecure-Requests", "User-Agent",
+		"Sec-Ch-Ua", "Sec-Ch-Ua-Mobile", "Sec-Ch-Ua-Platform", "Sec-Fetch-Dest", "Sec-Fetch-Mode", "Sec-Fetch-Site",
 		"Cdn-Loop", "Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Port", "X-Forwarded-Proto", "X-Real-Ip",
 		"B3", "Cf-Connecting-Ip", "Cf-Ray", "Sentry-Trace", "X-Amz-Cf-Id", "X-Azure-Ref", "X-Cloud-Trace-Context":
 		return true
 	}
-	return strings.HasPrefix(name, "Sec-") || strings.HasPrefix(name, "X-B3-") || IsTracing(name)
+	return false
 }
 
 // digestOfUnknown hashes the headers that are not routine.

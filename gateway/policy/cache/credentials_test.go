@@ -32,6 +32,14 @@ func TestIsCredential(t *testing.T) {
 	}
 }
 
+func TestTokenInCommonHeader(t *testing.T) {
+	for name, want := range map[string]bool{"Referer": true, "Sec-Fetch-Site": true, "User-Agent": false} {
+		if got := IsCredential(name, []string{"a?b=eyJhb"}); got != want || IsCredential(name, []string{"a"}) {
+			t.Errorf("%s: got %t with a token; want %t, and false without one", name, got, want)
+		}
+	}
+}
+
 // TestDigest checks that hashing in pieces covers every byte. Nodes that share Redis need the same keys.
 func TestDigest(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))

@@ -118,7 +118,7 @@ func (t *Transaction) bypassStatus(ctx context.Context) string {
 
 // responseKey returns the key of the response to this request (RFC 9111 §4.1).
 func (t *Transaction) responseKey(i index) string {
-	parts := []string{i.epoch, t.partition}
+	parts := append(make([]string, 0, 8), i.epoch, t.partition)
 	for _, name := range i.vary {
 		lines := t.req.Header[name]
 		value := strings.Join(lines, ", ")
