@@ -112,11 +112,11 @@ func (c *servicesCluster) document() string {
 func (c *servicesCluster) page(w http.ResponseWriter, r *http.Request) {
 	var event struct {
 		Key     string `json:"dedup_key"`
-		Payload *struct{ Summary string }
+		Payload *struct{ Summary, Severity string }
 	}
 	if json.NewDecoder(r.Body).Decode(&event) == nil && event.Payload != nil {
 		c.mu.Lock()
-		c.alerts[event.Key] = event.Payload.Summary
+		c.alerts[event.Key] = event.Payload.Severity + ": " + event.Payload.Summary
 		c.mu.Unlock()
 	}
 	w.WriteHeader(http.StatusAccepted)

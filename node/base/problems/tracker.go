@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"meridian/admin/api"
@@ -60,6 +61,8 @@ type Findings struct {
 
 	Complete Lists  // Own and Critical before they were shortened; empty unless Digest is set
 	Digest   string // for nodereport.Report.ProblemsDigest
+
+	Age time.Duration // since that poll began
 }
 
 // Lists holds the problems that a node reports to the others, without a limit on their number.
@@ -81,7 +84,8 @@ func (l Lists) digest() string {
 // Tracker follows the problems of this node. The zero value is ready to use. It is safe
 // for concurrent use, except that only one goroutine may call Poll.
 type Tracker struct {
-	pausedUntil time.Time // owned by Poll
+	pausedUntil time.Time                 // owned by Poll
+	polled      atomic.Pointer[time.Time] // when the latest finished poll began
 
 	mu       sync.Mutex
 	recent   map[key]tracked
@@ -99,6 +103,7 @@ func (t *Tracker) Poll(find func() []api.Problem, acmeHosts []string) {
 	all := find()
 	now := time.Now()
 	t.update(now, all, acmeHosts)
+	t.polled.Store(&start)
 	t.pausedUntil = now.Add(pauseAfter(now.Sub(start)))
 }
 
@@ -108,7 +113,11 @@ func pauseAfter(took time.Duration) time.Duration { return min(pauseFactor*took,
 func (t *Tracker) Findings() Findings {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.findings
+	f := t.findings
+	if polled := t.polled.Load(); polled != nil {
+		f.Age = time.Since(*polled)
+	}
+	return f
 }
 
 func (t *Tracker) update(now time.Time, all []api.Problem, acmeHosts []string) {

@@ -41,8 +41,10 @@ func (n *Notifier) serveProblems(context.Context, cluster.NodeID, rpc.None) (fet
 
 // clusterProblems returns the problems of all nodes. A problem that only its node can detect is
 // listed once for each node, and any other once for the cluster.
-func (n *Notifier) clusterProblems(ctx context.Context, l *snapshot.Live, now time.Time) (out []problem) {
-	nodes, reports, found := n.opts.Members.Registered(), n.opts.Members.Reports(), n.opts.Findings()
+func (n *Notifier) clusterProblems(
+	ctx context.Context, l *snapshot.Live, found problems.Findings, now time.Time,
+) (out []problem) {
+	nodes, reports := n.opts.Members.Registered(), n.opts.Members.Reports()
 	n.fetchProblems(ctx, nodes, reports, now)
 	places, common := map[string]string{}, slices.Clone(found.Common)
 	knownCritical := map[string]bool{} // by code and subject, as they appear in reports

@@ -24,6 +24,7 @@ const resultDelay = 100 * time.Second
 // observation is the current state, which compare checks against the record.
 type observation struct {
 	now       time.Time
+	polled    time.Time // when this node last looked for problems
 	plan      plan
 	overrides []overrideChange
 	drills    []api.Drill       // newest first
@@ -71,8 +72,9 @@ func (p *problem) original() api.Problem {
 
 // snapshot reads the state that notifications are about.
 func (n *Notifier) snapshot(ctx context.Context, l *snapshot.Live, now time.Time) (*observation, error) {
-	out := &observation{now: now, plan: n.plan(l), overrides: overrideChanges(l)}
-	out.problems = n.clusterProblems(ctx, l, now)
+	found := n.opts.Findings()
+	out := &observation{now: now, polled: now.Add(-found.Age), plan: n.plan(l), overrides: overrideChanges(l)}
+	out.problems = n.clusterProblems(ctx, l, found, now)
 	n.markTransient(out)
 	drills, err := n.opts.Drills(ctx, math.MaxInt)
 	if err != nil {

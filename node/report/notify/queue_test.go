@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"net"
@@ -31,6 +32,7 @@ type testNotifier struct {
 
 	mu       sync.Mutex
 	problems []api.Problem
+	paused   time.Time // since when the problems have not been updated, or zero
 	sender   cluster.NodeID
 	failWith int      // HTTP status of the receiver; 0 accepts
 	accepted []string // texts of the accepted messages
@@ -63,7 +65,7 @@ func startNotifier(t *testing.T) *testNotifier {
 		Findings: func() problems.Findings {
 			n.mu.Lock()
 			defer n.mu.Unlock()
-			return problems.Findings{Common: n.problems}
+			return problems.Findings{Common: n.problems, Age: time.Since(cmp.Or(n.paused, time.Now()))}
 		},
 	})
 	if err != nil {
@@ -128,6 +130,20 @@ func TestOnlyTheSenderNotifies(t *testing.T) {
 		n.run(t, func() { n.sender = "another"; n.breakCluster() }, time.Minute)
 		n.run(t, func() { n.sender = n.table.Any.ID() }, time.Minute, "two primaries → meridian status")
 		n.run(t, func() { n.problems = nil }, time.Minute, "resolved: two primaries")
+	})
+}
+
+// TestBusySenderPagesOnce has a node whose findings stay at the first signs of a failure for longer than a batch.
+func TestBusySenderPagesOnce(t *testing.T) {
+	clocktest.Bubble(t, func(t *testing.T) {
+		n := startNotifier(t)
+		fail := func(severity string, paused time.Time) {
+			n.problems = []api.Problem{{Severity: severity, Code: "location_lost", Subject: "location/us", Text: severity}}
+			n.paused = paused
+		}
+		n.run(t, func() { fail(warning, time.Now()) }, 12*time.Second)
+		n.run(t, func() { fail(critical, time.Time{}) }, time.Minute, "critical → meridian status")
+		n.run(t, func() { n.problems, n.paused = nil, time.Now() }, 20*time.Second, "resolved: critical")
 	})
 }
 
