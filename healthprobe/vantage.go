@@ -231,7 +231,11 @@ func (v *vantage) doubts(w *watch, r *Result) (since time.Time, doubtful bool) {
 	}
 	w.silentProbes++
 	if r.Answered || r.OK() {
-		v.paths[f].worked, w.silentSince, w.silentProbes = time.Now(), time.Time{}, 0
+		worked := time.Now()
+		if r.Reason.stalled() { // the path may have failed just after the connection was made
+			worked = r.At
+		}
+		v.paths[f].worked, w.silentSince, w.silentProbes = arrivals.Latest(v.paths[f].worked, worked), time.Time{}, 0
 	}
 	// Without a target of its own on this path, a location that is wrong sees all alike.
 	if !r.unanswered() || r.Reason == ReasonDrill || !v.around.Peers || !v.paths[f].used {

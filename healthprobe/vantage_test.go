@@ -16,7 +16,10 @@ import (
 )
 
 // silentTargets is a network on which the targets and references with the listed names time out.
-type silentTargets struct{ names atomic.Value }
+type silentTargets struct {
+	names       atomic.Value
+	interrupted atomic.Bool // the next probe that times out has connected first
+}
 
 func (p *silentTargets) isSilent(name string) bool {
 	names, _ := p.names.Load().(string)
@@ -26,11 +29,15 @@ func (p *silentTargets) isSilent(name string) bool {
 func (p *silentTargets) Probe(ctx context.Context, t Target) Result {
 	r := Result{At: time.Now(), Addr: t.Addr, Reason: ReasonOK, Answered: true}
 	if p.isSilent(string(t.ID)) {
+		connected := p.interrupted.Swap(false)
 		select {
 		case <-time.After(t.Check.Timeout):
 		case <-ctx.Done():
 		}
 		r.Reason, r.Answered = ReasonTimeoutConnect, false
+		if connected {
+			r.Reason, r.Answered = ReasonTimeoutTLS, true
+		}
 	}
 	return r
 }
@@ -49,6 +56,7 @@ func TestVantage(t *testing.T) {
 		targets, silentFirst, silent, reference string
 		around                                  Surroundings
 		traffic6, otherNode                     bool
+		interrupted                             bool
 		want                                    string
 	}{
 		"no hairpin":           {targets: "us4 eu4", silentFirst: "us4", silent: "us4 eu4", otherNode: true, want: "eu4=down us4=no_hairpin"},
@@ -71,6 +79,10 @@ func TestVantage(t *testing.T) {
 		},
 		"reference is silent": {
 			targets: "us4 us6 eu4 eu6", silent: "eu6 " + reference6, reference: reference6, want: "eu6=own_network us6=down",
+		},
+		"the path fails during a handshake": {
+			targets: "us4 us6 eu4 eu6 jp4 jp6", silent: "eu6 jp6", interrupted: true,
+			want: "eu6=own_network jp6=own_network us6=down",
 		},
 		"two regions are silent": {
 			targets: "us4 us6 eu4 eu6 jp4 jp6", silent: "eu6 jp6", want: "eu6=own_network jp6=own_network us6=down",
@@ -96,6 +108,7 @@ func TestVantage(t *testing.T) {
 					}
 				}
 				pass()
+				network.interrupted.Store(tt.interrupted)
 				network.names.Store(tt.silent)
 				pass()
 				if got := votesOtherThanUp(m.Row()); got != tt.want {
