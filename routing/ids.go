@@ -58,10 +58,7 @@ func ParseLocationName(s string) LocationName {
 		}
 		return r
 	}, folded)
-	encoded, err := idna.Punycode.ToASCII(wide)
-	if err != nil {
-		return ""
-	}
+	encoded, _ := idna.Punycode.ToASCII(wide) // it also encodes what is no valid label, such as a leading mark
 	return LocationName(asciiAlphanumerics(encoded))
 }
 
@@ -75,8 +72,8 @@ func (n LocationName) Label() string {
 	if !found {
 		return string(n)
 	}
-	name, err := idna.Punycode.ToUnicode("xn--" + encoded)
-	if err != nil || fold(name) == "" || ParseLocationName(name) != n {
+	name, _ := idna.Punycode.ToUnicode("xn--" + encoded) // unchanged if it cannot be decoded
+	if strings.HasPrefix(name, "xn--") || fold(name) == "" || ParseLocationName(name) != n {
 		return string(n)
 	}
 	return name

@@ -45,7 +45,7 @@ func TestParseLocationName(t *testing.T) {
 func TestLabels(t *testing.T) {
 	for name, want := range map[string]string{
 		"West US 2": "westus2", "São Paulo": "sopaulo", "東京": "東京", "東京 西": "東京西", "МОСКВА": "москва", "ＡＢＣ": "abc", "東京１": "東京１",
-		"XN": "xn", "Xna": "xna", "xn1": "xn1", "XN Data Centre": "xndatacentre", "": "",
+		"XN": "xn", "Xna": "xna", "xn1": "xn1", "XN Data Centre": "xndatacentre", "": "", "#\u20e3東京": "\u20e3東京",
 	} {
 		id := ParseLocationName(name)
 		if got := id.Label(); got != want || ParseLocationName(got) != id {
@@ -74,6 +74,7 @@ func FuzzLocationName(f *testing.F) {
 	for _, s := range []string{"West US 2", "São Paulo", "東京", "東京１", "ＡＢＣ", "é", "e\u0301", "🗼", "ﬁ", "İ", "ß", "ΐ", "½", "\u0345", "ย", "َ"} {
 		f.Add(s, "大阪")
 	}
+	f.Add("#\u20e3東京", "東京") // begins with a mark once the symbol is dropped
 	f.Fuzz(func(t *testing.T, a, b string) {
 		id, other := ParseLocationName(a), ParseLocationName(b)
 		if before := plainID(a); before != "" && string(id) != before {
