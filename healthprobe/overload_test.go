@@ -344,11 +344,11 @@ func TestLateTimerShowsOverload(t *testing.T) {
 		s := b.congestion.joinBacklog(w, time.Now())
 		for _, delay := range []time.Duration{0, 2 * lateTimer, lateTimer / 2} {
 			pass(time.Minute)
-			w.slot, w.fired = time.Now().Add(-delay), time.Now()
+			w.slot = time.Now().Add(-delay)
 			ctx, cancel := context.WithCancel(context.Background())
 			cancel()
 			w.tracker = b.watches.byID["t0"].tracker
-			b.probeOnce(ctx, w, false)
+			b.probeOnce(ctx, w, time.Now(), false)
 			if got, want := s.nodeOverloaded(), delay > lateTimer; got != want {
 				t.Errorf("a timer is %v late: got overloaded %v, want %v", delay, got, want)
 			}

@@ -13,7 +13,6 @@ import (
 type watch struct {
 	target Target
 	timer  *time.Timer        // calls Monitor.work; nil before the start
-	fired  time.Time          // when it last did, before the wait for a worker
 	again  atomic.Bool        // probe now
 	cancel context.CancelFunc // ends its probes
 

@@ -42,11 +42,10 @@ func (m *Monitor) launch(w *watch) {
 	m.workers.wg.Add(1)
 	w.working.Lock()
 	defer w.working.Unlock()
-	work := func() { m.work(ctx, w) }
 	isGateway := t.Node != "" && t.Service == "" // decides about a whole location
 	w.timer = time.AfterFunc(0, func() {
-		w.fired = time.Now()
-		m.workers.submit(work, isGateway)
+		fired := time.Now()
+		m.workers.submit(func() { m.work(ctx, w, fired) }, isGateway)
 	})
 }
 
@@ -63,13 +62,14 @@ func (w *watch) wakeUp() {
 	}
 }
 
-// work probes w if that is due, and sets its timer again unless ctx has ended.
-func (m *Monitor) work(ctx context.Context, w *watch) {
+// work probes w if that is due, and sets its timer again unless ctx has ended. The timer has fired at the
+// given time, before the wait for a worker.
+func (m *Monitor) work(ctx context.Context, w *watch, fired time.Time) {
 	w.working.Lock()
 	defer w.working.Unlock()
 	prompted := w.again.Swap(false) && !m.congestion.starved()
 	if ctx.Err() == nil && (prompted || !time.Now().Before(w.slot)) {
-		m.probeOnce(ctx, w, prompted)
+		m.probeOnce(ctx, w, fired, prompted)
 	}
 	if ctx.Err() != nil {
 		m.workers.wg.Done()
@@ -81,10 +81,10 @@ func (m *Monitor) work(ctx context.Context, w *watch) {
 	}
 }
 
-func (m *Monitor) probeOnce(ctx context.Context, w *watch, prompted bool) {
-	if w.fired.Sub(w.slot) > lateTimer {
+func (m *Monitor) probeOnce(ctx context.Context, w *watch, fired time.Time, prompted bool) {
+	if fired.Sub(w.slot) > lateTimer {
 		m.mu.Lock()
-		m.congestion.late = arrivals.Latest(m.congestion.late, w.fired)
+		m.congestion.late = arrivals.Latest(m.congestion.late, fired)
 		m.mu.Unlock()
 	}
 	if !prompted && m.skipsSlot(w) {
