@@ -60,7 +60,8 @@ func (p *SharingProber) probeHost(ctx context.Context, t *Target) Result {
 // mayDependOnHost reports whether another host name could have had a different result. A timeout applies to
 // all hosts, because probing each of them afterwards would double the time to detect a hanging gateway.
 func (r *Result) mayDependOnHost() bool {
-	return r.Answered && !r.Reason.stalled() && r.Reason != ReasonRefused && r.Reason != ReasonCanceled
+	timedOut := r.Reason == ReasonTimeoutTLS || r.Reason == ReasonTimeoutHeaders || r.Reason == ReasonTimeoutBody
+	return r.Answered && !timedOut && r.Reason != ReasonRefused && r.Reason != ReasonCanceled
 }
 
 // hostChecks remembers the certificates that the hosts of the groups have passed with.

@@ -121,11 +121,6 @@ func (r Reason) Answered() bool {
 	return !r.Unknown()
 }
 
-// stalled reports whether a probe has timed out after it had connected.
-func (r Reason) stalled() bool {
-	return r == ReasonTimeoutTLS || r == ReasonTimeoutHeaders || r == ReasonTimeoutBody
-}
-
 // severity orders the outcomes of several addresses of one name; the greatest
 // is the one reported: a success before an answer, an answer before no response,
 // and any of them before an unknown outcome.

@@ -232,7 +232,7 @@ func (v *vantage) doubts(w *watch, r *Result) (since time.Time, doubtful bool) {
 	w.silentProbes++
 	if r.Answered || r.OK() {
 		worked := time.Now()
-		if r.Reason.stalled() { // the path may have failed just after the connection was made
+		if !r.OK() { // the path may have failed while the probe waited for its timeout
 			worked = r.At
 		}
 		v.paths[f].worked, w.silentSince, w.silentProbes = arrivals.Latest(v.paths[f].worked, worked), time.Time{}, 0
