@@ -5,6 +5,8 @@ import (
 	"cmp"
 	"crypto/x509"
 	"encoding/pem"
+	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -12,6 +14,7 @@ import (
 	"meridian/configs/yamldoc"
 	"meridian/gateway/mtls"
 	"meridian/internal/certfile"
+	"meridian/routing"
 )
 
 // clientCertificates compiles the named client certificates.
@@ -217,6 +220,35 @@ func (c *secretCompiler) clientAuth() {
 			c.r.Fail(at.Key("mode"), "require needs clientAuth.caFile, the file of the CAs that sign the certificates of clients")
 		}
 		out.Hosts[name] = map[string]mtls.Mode{"request": mtls.Request, "require": mtls.Require}[h.Mode]
+	}
+}
+
+// warnOfRefusedChecks reports the profiles whose checks of the gateways lack a client certificate that clientAuth requires.
+func (c *monitorCompiler) warnOfRefusedChecks(endpoints []*probedEndpoint) {
+	if len(c.out.MutualTLS.Hosts) == 0 {
+		return
+	}
+	warned := map[routing.ProfileID]bool{}
+	examine := func(profile routing.ProfileID, doc MonitorDocument, host string) {
+		check := c.checks.addressCheck(doc, &Gateway{Registered: true, TLS: true}, host, gatewayCheck)
+		host = lower(strings.TrimSuffix((&url.URL{Host: check.Host}).Hostname(), "."))
+		path, _, _ := strings.Cut(check.Path, "?")
+		exempt := !check.Protocol.IsHTTP() || path == statusPath || check.Accepts(http.StatusForbidden)
+		presents := check.Protocol.UsesTLS() && doc.TLS.ClientCertificate != ""
+		if !exempt && !presents && !warned[profile] && c.out.MutualTLS.ModeOf(host) == mtls.Require {
+			warned[profile] = true
+			c.r.Warn(c.profiles.origins[profile].at, "gateways may refuse its health check, because clientAuth requires "+
+				"a client certificate for %s; use HTTPS, and set monitorConfig.tls.clientCertificate", host)
+		}
+	}
+	if profile, ok := c.profiles.byName[c.gatewayName()]; ok {
+		examine(routing.ProfileID(profile), c.profiles.gatewayMonitorConfig(), c.out.HostOf(c.gatewayName()))
+	}
+	for _, e := range endpoints {
+		if e.ownCheck && e.doc.Host == "" && e.doc.hasRequest() {
+			doc, host, _ := c.locationCheck(e)
+			examine(e.profile, doc, host)
+		}
 	}
 }
 

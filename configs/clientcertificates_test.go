@@ -106,6 +106,38 @@ func TestMutualTLSProblems(t *testing.T) {
 	}
 }
 
+func TestCheckWithoutRequiredCertificate(t *testing.T) {
+	compile, _ := mutualCompiler(t)
+	for check, want := range map[string]int{
+		"path: /health":           1,
+		"path: /status":           1, // the API claims that path
+		"intervalInSeconds: 20":   0,
+		"protocol: TCP, port: 80": 0,
+		"path: /health, tls: {clientCertificate: probe}":                        0,
+		"path: /health, expectedStatusCodeRanges: [{min: 403, max: 403}]":       0,
+		"path: /health, customHeaders: [{name: Host, value: another.gtm.test}]": 0,
+	} {
+		for _, profile := range []string{"shop", "contoso"} { // contoso is the gateway profile
+			s, err := compile(fmt.Sprintf(`
+locations: [{name: westus2}, {name: westeurope}]
+clientCertificates: [{name: probe, secret: both}]
+clientAuth: {caFile: ca.pem, hosts: [{name: %[1]s.gtm.test, mode: require}]}
+apis: [{name: shop, hosts: [%[1]s.gtm.test], serviceUrl: "http://192.0.2.1"}]
+profiles:
+  - name: %[1]s
+    trafficRoutingMethod: Performance
+    endpoints: [{name: us, location: westus2}, {name: eu, location: westeurope}]
+    monitorConfig: {%[2]s}`, profile, check))
+			if err != nil {
+				t.Fatalf("%s, %s: %v", profile, check, err)
+			}
+			if got := strings.Count(s.Warnings.Error(), "requires a client certificate for "+profile); got != want {
+				t.Errorf("%s, %s: got %v, want %d warnings about the certificate", profile, check, s.Warnings, want)
+			}
+		}
+	}
+}
+
 func TestImportCertificates(t *testing.T) {
 	ca := certtest.NewCA(t, "CA")
 	template := fmt.Sprintf(`{"value": [

@@ -76,6 +76,7 @@ func (c *monitorCompiler) compile() {
 	}
 	c.gatewayMonitors(shared)
 	c.serviceMonitors(locations)
+	c.warnOfRefusedChecks(locations)
 }
 
 // countProbed returns the number of endpoints that are likely to get a monitor.

@@ -53,8 +53,8 @@ func (r StatusRange) validate() error {
 	return nil
 }
 
-// accepts reports whether status counts as success.
-func (c Check) accepts(status int) bool {
+// Accepts reports whether status counts as success.
+func (c Check) Accepts(status int) bool {
 	if len(c.Ranges) == 0 {
 		return status == 200
 	}
@@ -130,7 +130,7 @@ func (p *NetProber) roundTrip(x *exchange, conn net.Conn) error {
 	if err != nil {
 		return err
 	}
-	if !x.full && !x.target.Check.accepts(x.response.StatusCode) {
+	if !x.full && !x.target.Check.Accepts(x.response.StatusCode) {
 		return nil
 	}
 	x.phase = phaseBody
@@ -240,7 +240,7 @@ func (x *exchange) judgeResponse() (Reason, string) {
 	case unhealthy != "" && x.response.StatusCode == http.StatusServiceUnavailable:
 		return ReasonOK, detail + ", but only for the backends of some services"
 	}
-	if !x.target.Check.accepts(x.response.StatusCode) || x.says("no-plan") {
+	if !x.target.Check.Accepts(x.response.StatusCode) || x.says("no-plan") {
 		if to := x.response.Header.Get("Location"); to != "" {
 			detail += ", redirect not followed: " + strconv.Quote(to)
 		}
