@@ -195,7 +195,7 @@ func (n *Notifier) poll(l *snapshot.Live, m *record, now time.Time) error {
 		n.changed = time.Time{}
 	case n.changed.IsZero():
 		n.changed = now
-	case s.polled.Before(n.changed) && now.Sub(n.changed) < 3*n.opts.Timing.Batch:
+	case s.polled.Sub(n.changed) < n.opts.Timing.Batch/2 && now.Sub(n.changed) < 3*n.opts.Timing.Batch:
 		// A busy node looks for problems less often. It may have seen only the first signs of a failure.
 	case now.Sub(n.changed) >= n.batchTime(l, found):
 		n.changed = time.Time{}

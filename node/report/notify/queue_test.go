@@ -141,7 +141,7 @@ func TestBusySenderPagesOnce(t *testing.T) {
 			n.problems = []api.Problem{{Severity: severity, Code: "location_lost", Subject: "location/us", Text: severity}}
 			n.paused = paused
 		}
-		n.run(t, func() { fail(warning, time.Now()) }, 12*time.Second)
+		n.run(t, func() { fail(warning, time.Now().Add(2*time.Second)) }, 12*time.Second)
 		n.run(t, func() { fail(critical, time.Time{}) }, time.Minute, "critical → meridian status")
 		n.run(t, func() { n.problems, n.paused = nil, time.Now() }, 20*time.Second, "resolved: critical")
 	})
