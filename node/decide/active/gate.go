@@ -14,8 +14,9 @@ import (
 )
 
 const (
-	// holdMargin plus the failover delay is how long requests wait for a gateway that serves them.
-	holdMargin = 5 * time.Second
+	// holdMargin plus the failover delay is how long requests wait for a gateway that serves them. After a
+	// shutdown, the delay begins only when the last gateway has drained and left, and a vote follows it.
+	holdMargin = election.DrainTime + 3*time.Second
 	// retryInterval is how often a waiting request tries again if nothing has changed.
 	retryInterval = 250 * time.Millisecond
 )
